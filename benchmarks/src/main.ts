@@ -1,14 +1,12 @@
 // `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates the pages on performance.
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpus, totalmem } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
-import manifest from '../../package.json' with { type: 'json' }
-import { LAUNCHER } from '../../test/support/program.ts'
 import { percent, sum } from './figures.ts'
 import { renewPage } from './page.ts'
 import { BUSY, writeResult } from './results.ts'
-import { EXPERIMENTS, SUITES } from './suites.ts'
+import { SUITES } from './suites.ts'
 
 const BUSY_SECONDS = 3
 
@@ -25,7 +23,6 @@ const wanted = words.map((word) => {
 })
 const isHelp = wanted.some(({ name }) => name === '--help' || name === '-h' || name === 'help')
 const isPage = wanted.length === 1 && wanted[0]?.name === 'page'
-const moved = wanted.filter(({ name }) => Object.hasOwn(EXPERIMENTS, name))
 const unknown = wanted.filter(({ name }) => !Object.hasOwn(SUITES, name))
 const needless = wanted.filter(({ name, input }) => input !== undefined && SUITES[name]?.input === undefined)
 
@@ -34,7 +31,6 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 
 if (isHelp) process.stdout.write(help())
 else if (isPage) await renewPage()
-else if (moved.length > 0) for (const { name, input } of moved) runInLab(name, input)
 else if (unknown.length > 0) {
   const names = unknown.map(({ name }) => name).join(', ')
   refuse(`There is no suite ${names}. The suites are ${Object.keys(SUITES).join(', ')}.`)
@@ -61,17 +57,6 @@ function refuse(why: string): void {
   process.exitCode = 2
 }
 
-/** Runs the lab experiment that has replaced this suite. */
-function runInLab(name: string, input: string | undefined): void {
-  const experiment = EXPERIMENTS[name] as string
-  const command = `${name} is an experiment of the lab: npx halley lab run ${experiment}`
-  if (input !== undefined)
-    return refuse(`${command}\nFor ${input}, change its file: npx halley lab list ${experiment} > mine.yaml`)
-  process.stderr.write(`${command}\n`)
-  const { status } = spawnSync(process.execPath, [LAUNCHER, 'lab', 'run', experiment], { stdio: 'inherit' })
-  process.exitCode = status ?? 1
-}
-
 async function run(name: string, input: string | undefined): Promise<void> {
   const { load, isPart } = SUITES[name]!
   const suite = await load()
@@ -96,8 +81,7 @@ async function run(name: string, input: string | undefined): Promise<void> {
     memoryBytes: totalmem(),
     busyBefore
   }
-  if (isKept)
-    writeResult(name, { at: new Date().toISOString(), version: manifest.version, input, machine, result })
+  if (isKept) writeResult(name, { at: new Date().toISOString(), input, machine, result })
   process.stdout.write(`\n${suite.show(result)}\n`)
   if (isKept) await renewPage()
 }

@@ -72,10 +72,10 @@ function sectionsOf(path: string): Map<string | undefined, string> {
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
   const suite = written.input === undefined || SUITES[name]?.isMerged ? name : `${name}=${written.input}`
-  return `_\`npm run bench -- ${suite}\`: Halley ${written.version}, ${written.at.slice(0, 10)}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
+  return `_\`npm run bench -- ${suite}\`: ${written.at.slice(0, 10)}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 
-function machineOf({ machine: { cores, model, busyBefore = 0 } }: Written): string {
+function machineOf({ machine: { cores, model, busyBefore } }: Written): string {
   const disturbed = busyBefore > BUSY ? `, of which other programs used ${percent(busyBefore)}` : ''
   return `${cores} cores (${model})${disturbed}`
 }

@@ -4,8 +4,6 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 export interface Written<Result = unknown> {
   /** When it was measured. */
   readonly at: string
-  /** The version in package.json at that time. */
-  readonly version: string
   /** The text after the suite's name, as in `soak=10`. */
   readonly input?: string | undefined
   readonly machine: {
@@ -14,7 +12,7 @@ export interface Written<Result = unknown> {
     readonly model: string
     readonly memoryBytes: number
     /** Share of all cores that other programs used just before. */
-    readonly busyBefore?: number
+    readonly busyBefore: number
   }
   readonly result: Result
 }

@@ -27,14 +27,6 @@ export interface Entry {
   load(): Promise<Suite>
 }
 
-/** Suites of earlier versions that the lab has taken over, and the experiments that answer the same question. */
-export const EXPERIMENTS: Readonly<Record<string, string>> = {
-  hops: 'lookups',
-  lifetimes: 'comet',
-  vivaldi: 'coordinates',
-  'ring-balance': 'balance'
-}
-
 export const SUITES: Readonly<Record<string, Entry>> = {
   counters: {
     what: 'rate, p99 and CPU time of calls beside workerd and etcd, also with large states; needs wrk and etcd',

@@ -32,8 +32,8 @@ export function readSources(): Sources {
   }
 }
 
-/** The label, the version of Halley, and the cell of each system. An undefined cell becomes a dash. */
-type Line = readonly [string, string, (system: string) => string | undefined]
+/** The label, the result that it is from, and the cell of each system. An undefined cell becomes a dash. */
+type Line = readonly [string, Written, (system: string) => string | undefined]
 
 export function summaryOf({ trips, known, unseen, counters, storm }: Sources): string {
   const { nodes, rows, failures } = known.result.networks[0]!
@@ -64,23 +64,28 @@ export function summaryOf({ trips, known, unseen, counters, storm }: Sources): s
     const rounds = clusterOf(name)?.events.filter(({ event }) => event === fault)
     return rounds && showTimely(rounds)
   }
-  const stormVersion = (values5 ?? storm).version
+  const clusters = { ...storm, at: (values5 ?? storm).at }
   const lines: readonly Line[] = [
-    ['Round trips to join a network and read a key', trips.version, roundTrips('join, and a first get')],
-    ['Round trips for the first write after joining', trips.version, roundTrips('put')],
-    [`Time of a read in ms, ${nodes} nodes`, known.version, readTime],
-    [`CPU time of a write in ms, summed over ${UNSEEN_NODES} nodes`, unseen.version, writeCpu],
-    ['Durable writes a second, 3 nodes, 1,000 keys', counters.version, changeRate],
-    ['Requests a second, 5 nodes on one core', stormVersion, peak],
-    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes paused`, stormVersion, timelyShare('pause')],
-    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes restarted`, stormVersion, timelyShare('restart')]
+    ['Round trips to join a network and read a key', trips, roundTrips('join, and a first get')],
+    ['Round trips for the first write after joining', trips, roundTrips('put')],
+    [`Time of a read in ms, ${nodes} nodes`, known, readTime],
+    [`CPU time of a write in ms, summed over ${UNSEEN_NODES} nodes`, unseen, writeCpu],
+    ['Durable writes a second, 3 nodes, 1,000 keys', counters, changeRate],
+    ['Requests a second, 5 nodes on one core', clusters, peak],
+    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes paused`, clusters, timelyShare('pause')],
+    [`% served within ${TIMELY_MS} ms, 1 of 5 nodes restarted`, clusters, timelyShare('restart')]
   ]
   const heads = Object.entries(SYSTEMS).map(([name, head]) =>
     failures?.[name] === undefined ? head : `${head} (failed)`
   )
   return table(
-    ['', ...heads, 'release'],
-    lines.map(([label, version, cellOf]) => [label, ...Object.keys(SYSTEMS).map(cellOf), version])
+    ['', ...heads, 'measured', 'Node'],
+    lines.map(([label, { at, machine }, cellOf]) => [
+      label,
+      ...Object.keys(SYSTEMS).map(cellOf),
+      at.slice(0, 10),
+      machine.node
+    ])
   )
 }
 

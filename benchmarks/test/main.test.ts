@@ -1,12 +1,12 @@
 // The command line of `npm run bench`, and the page that is written from the results.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test/support/folder.ts'
 import { CHART, MANUAL, PAGES, README, renewPage } from '../src/page.ts'
-import { EXPERIMENTS, SUITES } from '../src/suites.ts'
+import { SUITES } from '../src/suites.ts'
 
 function run(...words: readonly string[]) {
   return spawnSync(process.execPath, [join(import.meta.dirname, '../src/main.ts'), ...words], {
@@ -40,15 +40,6 @@ test('a suite that fails does not keep the next one from running', () => {
   const { status, stderr } = run('peers=reddis', 'counters=none', '--short')
   assert.equal(status, 2)
   assert.match(stderr, /peers=reddis has failed.*none is not a list of rows/s)
-})
-
-test('suites that the lab has taken over name their experiments, which are there', () => {
-  assert.match(run('hops=1000').stderr, /^hops is an experiment of the lab: npx halley lab run lookups/)
-  for (const name of Object.values(EXPERIMENTS))
-    assert.ok(
-      existsSync(join(import.meta.dirname, `../../packages/measuring/lab/experiments/${name}.yaml`)),
-      name
-    )
 })
 
 test('each bar of the chart is a rate in the table that the chart cites', () => {

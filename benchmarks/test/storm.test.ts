@@ -54,19 +54,13 @@ test('the audit reads the acknowledged writes, and tells lost from unreadable', 
   assert.deepEqual(await canaries.audit(0), { acknowledged: 4, lost: 2, unreadable: 1 })
 })
 
-test('new rows join the saved ones of the same plan, and each shows its own version', () => {
-  const row = (version: string) => ({
-    at: '2027-01-02T10:00',
-    version,
-    isPinned: true,
-    peaks: [],
-    events: []
-  })
-  const saved = { plan: FULL, rows: { ring20: row('0.7.0'), values5: row('0.7.0') } }
-  const rows = { values5: row('0.8.0') }
+test('new rows join the saved ones of the same plan, and each shows when it was measured', () => {
+  const row = (day: string) => ({ at: `${day}T10:00`, isPinned: true, peaks: [], events: [] })
+  const saved = { plan: FULL, rows: { ring20: row('2027-01-02'), values5: row('2027-01-02') } }
+  const rows = { values5: row('2027-01-03') }
   assert.match(
     show(merge(saved, { plan: FULL, rows })),
-    /values5.*the run failed.*0\.8\.0 \|\n\| ring20.*0\.7\.0/
+    /values5.*the run failed.*2027-01-03 10:00 \|\n\| ring20.*2027-01-02/
   )
   assert.deepEqual(merge(saved, { plan: SHORT, rows }).rows, rows)
 })
@@ -98,7 +92,7 @@ test('each event has a line of its own, with the median and the range of its rou
     round('pause', 100, 0),
     round('restart', 10, 7)
   ]
-  const values5 = { at: '2027-01-02T10:00', version: '0.9.0', isPinned: true, peaks: [], events }
+  const values5 = { at: '2027-01-02T10:00', isPinned: true, peaks: [], events }
   const shown = show({ plan: FULL, rows: { values5 } })
   assert.match(shown, /values5: pause +\| +90 \(60–100\) \| +2 \/ over 30 \/ 0 \|/)
   assert.match(shown, /values5: restart +\| +10 \| +7 \|/)

@@ -8,7 +8,6 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
-import { getOrInsert } from '@halley/model'
 import { enterInternet, Internet, ip4, isInside } from '../support/internet.ts'
 import { until } from '../support/wait.ts'
 
@@ -59,7 +58,7 @@ const regions = machines.map((machine, region) => {
   const clients = internet.start(machine, [join(import.meta.dirname, 'clients.py')], '/usr/bin/python3')
   createInterface(clients.stdout!).on('line', (line) => {
     const [from, to] = line.split(' ').map(hostOf) as [number, number]
-    if (from !== to) getOrInsert(dials, from, () => new Set<number>()).add(to)
+    if (from !== to) dials.getOrInsertComputed(from, () => new Set<number>()).add(to)
   })
   return { gateway, clients }
 })

@@ -164,8 +164,8 @@ export async function settle({ pids, size }: Network, quietSamples = QUIET_SAMPL
 
 /** The results of a load on a network. The CPU time is that of all processes for one request, including the client. */
 export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'> {
-  /** The successful requests of a round, or the median of several. Absent from results of 0.7.0. */
-  readonly requests?: number
+  /** The successful requests of a round, or the median of several. */
+  readonly requests: number
   readonly failures: Readonly<Record<string, number>>
 }
 
@@ -185,7 +185,7 @@ export async function measure(network: Network, load: Load, node = 0, client = n
 
 /** Several rounds of the same load as one: medians, and all failures. */
 export function combined(rounds: readonly Measured[]): Measured {
-  const requests = median(rounds.flatMap((round) => round.requests ?? []))
+  const requests = median(rounds.map((round) => round.requests))
   return {
     ...mediansOf(rounds, 'perSecond', 'p50Ms', 'p99Ms', 'cpuMs'),
     requests,

@@ -1,7 +1,6 @@
 // Measures rows of the suite `storm` side by side. All their clusters run throughout, and take turns at each step, so that a change in the
 // machine's speed affects all alike.
 import { inspect } from 'node:util'
-import manifest from '../../../package.json' with { type: 'json' }
 import { median } from '../figures.ts'
 import type { Audit } from './canaries.ts'
 import { divide, ownAffinity, pin } from './cores.ts'
@@ -13,7 +12,6 @@ import { Subject } from './subject.ts'
 export interface RowResult {
   /** Rows that took turns have the same time. */
   readonly at: string
-  readonly version: string
   readonly isPinned: boolean
   /** Requests a second, before the warm-up. */
   coldPeak?: number
@@ -34,7 +32,7 @@ interface Running {
 
 export async function measureRows(names: readonly string[], plan: Plan): Promise<Record<string, RowResult>> {
   const cores = names.some((name) => ROWS[name]!.hasAllCores) ? undefined : divide(ownAffinity())
-  const about = { at: new Date().toISOString(), version: manifest.version, isPinned: cores !== undefined }
+  const about = { at: new Date().toISOString(), isPinned: cores !== undefined }
   const results: Record<string, RowResult> = {}
   const running = new Map<string, Running>()
   await using all = new AsyncDisposableStack()

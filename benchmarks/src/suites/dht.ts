@@ -9,10 +9,10 @@ export function bench(_input?: string, isShort = false): Promise<PeersResult> {
   return benchPeers([NODES, ...SYSTEMS].join(), isShort)
 }
 
-export function show({ networks, rounds, seconds }: PeersResult): string {
+export function show({ networks, rounds }: PeersResult): string {
   return [
     `This is [the same comparison](#beside-other-systems), in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would for an [unseen key](clusters.md#unseen-keys).`,
-    ...networks.flatMap((network) => [tableOf(network, seconds), cpuOf(network)])
+    ...networks.flatMap((network) => [tableOf(network), cpuOf(network)])
   ].join('\n\n')
 }
 

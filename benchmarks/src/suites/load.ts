@@ -26,8 +26,7 @@ export interface LoadResult {
     readonly gets: number
     readonly popularity: Popularity
   } & Measured)[]
-  /** Absent from results of 0.7.0. */
-  readonly paced?: readonly ({ readonly share: number } & Measured)[]
+  readonly paced: readonly ({ readonly share: number } & Measured)[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<LoadResult> {
@@ -82,7 +81,7 @@ export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
         failed(failuresOf(same))
       ]
     })
-  const fixedRates = paced && [
+  const fixedRates = [
     `In the last table, the same requests arrive at a fixed rate, which is a share of the rate with ${IN_FLIGHT} in flight. A latency counts from the time at which its request was due.`,
     table(
       ['share', 'requests a round', ...heads],
@@ -97,6 +96,6 @@ export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
       ['in flight', ...heads],
       inFlight.map((one) => [count(one.inFlight), ...cells(one), failed(one.failures)])
     ),
-    ...(fixedRates ?? [])
+    ...fixedRates
   ].join('\n\n')
 }

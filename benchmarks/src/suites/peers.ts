@@ -327,7 +327,7 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
     `This section compares Halley’s always-writable objects with other distributed hash tables, and with Redis. The networks consist of ${networks.map(({ nodes }) => nodes).join(' and of ')} nodes, the values have ${OBJECTS.valueBytes} bytes, and each put creates an object. Latencies are measured with one request at a time, and throughput with ${IN_FLIGHT[1]} in flight, through one node. Each system warms up with ${warmUpSeconds} s of plain gets and puts, and is then measured in at least ${rounds} rounds of ${seconds} s or longer. Each figure is the median of the rounds. The puts are not the same work, because only some systems wait for a disk.`,
     ...networks.flatMap((network) => [
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
-      tableOf(network, seconds)
+      tableOf(network)
     ]),
     'The systems differ:',
     there
@@ -336,8 +336,7 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
   ].join('\n\n')
 }
 
-/** @param seconds of a round */
-export function tableOf({ rows, residentMb, failures }: OneSize, seconds: number): string {
+export function tableOf({ rows, residentMb, failures }: OneSize): string {
   const linesOf = ({ name, acknowledged, hasHandlers }: Peer): string[][] => {
     if (failures?.[name] !== undefined)
       return [[`${name} (failed: ${failures[name]})`, ...Array(8).fill('–')]]
@@ -349,7 +348,7 @@ export function tableOf({ rows, residentMb, failures }: OneSize, seconds: number
     }
     const latency = (step: string) => [
       cell(step, IN_FLIGHT[0], 'p50Ms'),
-      showP99(rowOf(rows, name, step, IN_FLIGHT[0]), seconds)
+      showP99(rowOf(rows, name, step, IN_FLIGHT[0]))
     ]
     const rate = (step: string) => cell(step, IN_FLIGHT[1], 'perSecond')
     const timings = [...latency('get'), ...latency('put'), rate('get'), rate('put')]
@@ -368,12 +367,9 @@ export function tableOf({ rows, residentMb, failures }: OneSize, seconds: number
   ].join('\n\n')
 }
 
-/** Such as `14 ± 4.3, n = 1,250`. If a result has no count, its rate gives an estimate. */
-function showP99(row: Row | undefined, seconds: number): string {
-  if (row === undefined) return '–'
-  const estimate = Math.round(figure(row.perSecond * seconds))
-  const requests = row.requests === undefined ? `≈ ${count(estimate)}` : `= ${count(row.requests)}`
-  return `${showMedian(row, 'p99Ms')}, n ${requests}`
+/** Such as `14 ± 4.3, n = 1,250`. */
+function showP99(row: Row | undefined): string {
+  return row === undefined ? '–' : `${showMedian(row, 'p99Ms')}, n = ${count(row.requests)}`
 }
 
 export function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {

@@ -78,8 +78,7 @@ function clusterRecord(name: string, result: RowResult): Record<string, Cell> {
     'peak, requests a second': showRounds(result.peaks),
     'cold peak': result.coldPeak,
     'lost writes': result.audit === undefined ? 'the run failed' : showAudit(result.audit),
-    'measured, UTC': result.at.slice(0, 16).replace('T', ' '),
-    Halley: ROWS[name]!.workload === 'etcd' ? undefined : result.version
+    'measured, UTC': result.at.slice(0, 16).replace('T', ' ')
   }
 }
 

@@ -28,8 +28,7 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
     }
   })
   let dials = 0
-  // The nodes of early releases do not show their libp2p.
-  node.libp2p?.addEventListener('connection:open', ({ detail }) => {
+  node.libp2p.addEventListener('connection:open', ({ detail }) => {
     if (detail.direction === 'outbound') dials++
   })
   const servers = new AsyncDisposableStack()
