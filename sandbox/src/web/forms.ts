@@ -19,8 +19,7 @@ const FIELD_STEPS = 200
 const HYPHEN = 45
 const END_OF_HEADERS = Buffer.from('\r\n\r\n')
 
-/** The characters of windows-1252 from 0x80 to 0x9f. All others have the code of their byte. */
-const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
+const WINDOWS_1252 = new TextDecoder('windows-1252')
 
 const parameter = (name: string): RegExp => new RegExp(`;\\s*${name}=(?:"([^"]*)"|([^;\\s]+))`, 'i')
 const [BOUNDARY, NAME, FILENAME] = [parameter('boundary'), parameter('name'), parameter('filename')]
@@ -85,13 +84,7 @@ export function parseMultipart(type: string, body: Uint8Array, { spend }: Servic
 }
 
 function textOf(bytes: Uint8Array): string {
-  if (isUtf8(bytes)) return Buffer.from(bytes).toString()
-  const wide = Buffer.alloc(2 * bytes.length)
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at] as number
-    wide.writeUInt16LE(byte >= 0x80 && byte <= 0x9f ? WINDOWS_1252.charCodeAt(byte - 0x80) : byte, 2 * at)
-  }
-  return wide.toString('utf16le')
+  return isUtf8(bytes) ? Buffer.from(bytes).toString() : WINDOWS_1252.decode(bytes)
 }
 
 /**

@@ -28,11 +28,9 @@ async function check(url: string, cases: readonly Case[]): Promise<void> {
 
 test('a file of users is read as editors save it, and a wrong line is named without its password', () => {
   const text = '# who may\r\n\r\n  WRITE\tjürgen:a b:c # d  \r\nread:pub *\r\n'
-  for (const bytes of [
-    Buffer.from(text),
-    Buffer.from(`\ufeff${text}`),
-    Buffer.from(`\ufeff${text}`, 'utf16le')
-  ]) {
+  for (const other of [Buffer.from(text, 'latin1'), Buffer.from('read *', 'utf16le')])
+    assert.throws(() => new Access().load(other), /is not UTF-8; save it as UTF-8/)
+  for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`)]) {
     const access = new Access()
     access.load(bytes)
     access.check({ authorization: basic('jürgen:a b:c # d') }, 'write', 'any')

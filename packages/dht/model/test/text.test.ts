@@ -4,23 +4,18 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { decodeText, trimPasted } from '../src/values/text.ts'
 
-const utf16be = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le').swap16()
-
-test('text is decoded from every encoding that has a mark', async () => {
-  await fc.assert(
-    fc.property(fc.string({ unit: 'binary', minLength: 1 }), (text) => {
-      if (text.startsWith('\ufeff')) return
-      const saved = [text, `\ufeff${text}`].map((all) => Buffer.from(all))
-      for (const bytes of [...saved, Buffer.from(`\ufeff${text}`, 'utf16le'), utf16be(text)])
-        assert.equal(decodeText(bytes), text)
-    }),
-    { seed: 8, numRuns: 300 }
-  )
+test('any text is decoded from UTF-8, with or without a byte order mark', async () => {
+  const texts = fc.string({ unit: 'binary' }).filter((text) => !/^\ufeff|\0/.test(text))
+  const isDecoded = fc.property(texts, (text) => {
+    for (const saved of [text, `\ufeff${text}`]) assert.equal(decodeText(Buffer.from(saved)), text)
+  })
+  await fc.assert(isDecoded, { seed: 8, numRuns: 300 })
 })
 
-test('other bytes are not text', () => {
-  for (const bytes of [[0xff, 0xfe], [0xe9], [0xff, 0xfe, 0x61], [0xff, 0xfe, 0x00, 0xd8]])
-    assert.equal(decodeText(Uint8Array.from(bytes)), undefined)
+test('other encodings are refused, also UTF-16 without a byte order mark', () => {
+  const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+  for (const bytes of [Buffer.from('café', 'latin1'), utf16('\ufeffa'), utf16('a'), utf16('a').swap16()])
+    assert.equal(decodeText(bytes), undefined)
 })
 
 test('spaces and quotes around a name are removed, and those in it stay', () => {

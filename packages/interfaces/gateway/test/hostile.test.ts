@@ -84,11 +84,10 @@ test('bodies of another type or size are refused', async (t) => {
   assert.deepEqual(faults, [])
 })
 
-test('bodies are decoded in every Unicode encoding, by charset or byte order mark', async (t) => {
+test('a body is UTF-8, however its type says so, and other encodings are refused', async (t) => {
   const { node, ask } = await served(t)
   const json = '{"value":"café"}'
-  const utf16 = Buffer.from(`\ufeff${json}`, 'utf16le')
-  const bodies: [string, string | Buffer][] = [
+  const bodies: [string, string][] = [
     ...[
       '',
       ';',
@@ -99,19 +98,23 @@ test('bodies are decoded in every Unicode encoding, by charset or byte order mar
       '; odata=verbose'
     ].map((rest): [string, string] => [`application/json${rest}`, json]),
     ['Application/JSON; Charset=UTF8', `\ufeff${json}`],
-    ['application/json; charset=us-ascii', json],
-    ['application/json', utf16],
-    ['application/json; charset=utf-8', utf16],
-    ['application/json; charset=utf-16', utf16.subarray(2)],
-    ['application/json; charset=utf-16be', Buffer.from(utf16.subarray(2)).swap16()]
+    ['application/json; charset=us-ascii', json]
   ]
   for (const [type, body] of bodies) {
     const { status, text } = await ask('PUT', '/v1/objects/k', { headers: { 'content-type': type }, body })
     assert.equal(status, 200, `${type}: ${text}`)
     assert.match(JSON.stringify(node.asked.at(-1)), /"value":"café"/, type)
   }
-  const latin1 = { headers: JSON_BODY, body: Buffer.from(json, 'latin1') }
-  assert.match((await ask('PUT', '/v1/objects/k', latin1)).json.error.message, /not UTF-8.*charset=utf-8/)
+  for (const [type, body, message] of [
+    ['application/json', Buffer.from(json, 'latin1'), /not UTF-8.*charset=utf-8/],
+    ['application/json', Buffer.from(`\ufeff${json}`, 'utf16le'), /not UTF-8/],
+    ['application/json', Buffer.from('{"value":1}', 'utf16le'), /not UTF-8/],
+    ['application/json; charset=utf-16', json, /is in utf-16; send it in UTF-8/]
+  ] as const) {
+    const reply = await ask('PUT', '/v1/objects/k', { headers: { 'content-type': type }, body })
+    assert.equal(reply.status, 415)
+    assert.match(reply.json.error.message, message)
+  }
 })
 
 const PATHS: readonly (readonly [method: string, path: string, status: number, code: string])[] = [

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, extname, resolve } from 'node:path'
-import { decodeText } from '@halley/model'
+import { decodeText, NOT_UTF8 } from '@halley/model'
 import { stringify } from 'yaml'
 import { LabError } from './errors.ts'
 import { ExperimentError, readExperiment } from './experiment/read.ts'
@@ -140,8 +140,7 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
     throw new LabError('DATA_UNREADABLE', `cannot read ${file}: ${error.message}`, { file }, error)
   })
   const text = decodeText(bytes)
-  if (text === undefined)
-    throw new ExperimentError(file, [{ line: 0, text: 'the file is not text: save it as UTF-8' }])
+  if (text === undefined) throw new ExperimentError(file, [{ line: 0, text: `the file ${NOT_UTF8}` }])
   return { file, text }
 }
 

@@ -49,12 +49,7 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'semicolons and decimal commas': 'sep=;\n0;40,5;1.200\n40,5;0;95\n1.200;95;0\n',
     'spaces and decimal commas': '0 40,5 1200\n40,5 0 95\n1200 95 0\n',
     'thousands separators': '0,40.5,"1,200"\n40.5,0,95\n"1,200",95,0\n',
-    'a title and margins': ',,,,\nRound trips,,,,\n,0,40.5,1200,\n,40.5,0,95,\n,1200,95,0,\n',
-    'UTF-16 with tabs': Buffer.from(
-      `\uFEFF${MATRIX.replaceAll(',', '\t').replaceAll('\n', '\r\n')}`,
-      'utf16le'
-    ),
-    'Windows-1252': Buffer.from(PAIRS.replaceAll('a', 'Köln'), 'latin1')
+    'a title and margins': ',,,,\nRound trips,,,,\n,0,40.5,1200,\n,40.5,0,95,\n,1200,95,0,\n'
   }
   for (const [name, content] of Object.entries(forms))
     assert.deepEqual(read(content), [40.5, 40.5, 1200, 40.5, 40.5, 95, 1200, 95, 95], name)

@@ -5,7 +5,7 @@ import { lstat, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { linesOf } from '@halley/cli-kit'
+import { isNotText, linesOf } from '@halley/cli-kit'
 import { startGateway } from '@halley/gateway'
 import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -104,14 +104,10 @@ test('lines are the same however their bytes arrive', async () => {
     oddTexts.map((text) => JSON.stringify(text)),
     { minLength: 1 }
   )
-  const ways = [
-    fc.constantFrom('utf8', 'utf16le'),
-    fc.constantFrom('\n', '\r\n'),
-    fc.integer({ min: 1, max: 9 })
-  ] as const
+  const ways = [fc.constantFrom('\n', '\r\n'), fc.integer({ min: 1, max: 9 })] as const
   await fc.assert(
-    fc.property(texts, ...ways, async (lines, encoding, end, size) => {
-      const bytes = Buffer.from(`\ufeff${lines.join(end)}`, encoding)
+    fc.property(texts, ...ways, async (lines, end, size) => {
+      const bytes = Buffer.from(`\ufeff${lines.join(end)}`)
       const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
         bytes.subarray(at * size, (at + 1) * size)
       )
@@ -119,4 +115,10 @@ test('lines are the same however their bytes arrive', async () => {
     }),
     { seed: 32 }
   )
+})
+
+test('lines in another encoding are refused, and so is a text that ends inside a character', async () => {
+  const cutOff = Buffer.from('é').subarray(0, 1)
+  for (const bytes of [Buffer.from('é\n', 'latin1'), Buffer.from('a\n', 'utf16le'), cutOff])
+    await assert.rejects(Array.fromAsync(linesOf(Readable.from([bytes]))), isNotText)
 })

@@ -5,6 +5,7 @@
 //   read *                      everybody, also without a password
 //   push *                      only to publish to the topics of UnifiedPush, which `write` includes too
 //   first ann:PASSWORD          her password has changed. What she owns stays tied to this one, with which nobody logs in any more
+import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { HttpError, loginOf } from './http.ts'
@@ -109,14 +110,10 @@ export class Access {
   }
 }
 
-/** Decodes the file. Some editors on Windows save UTF-16, with a byte order mark. */
 function textOf(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-  } catch {
-    throw new Error('it is neither UTF-8 nor UTF-16')
-  }
+  // UTF-16 without a byte order mark is valid UTF-8 full of NULs.
+  if (!isUtf8(bytes) || bytes.includes(0)) throw new Error('it is not UTF-8; save it as UTF-8')
+  return new TextDecoder().decode(bytes)
 }
 
 /** Compares passwords by their hashes, so that the time of the comparison reveals nothing about them. */

@@ -1,32 +1,28 @@
-// Reads text as people save and type it: in several encodings, and with quotes or spaces around it.
+// Reads text from users: the bytes of a file or a request body, and names that were typed or pasted.
 
-/**
- * Decodes the text of a file or a request body. PowerShell and Notepad may write UTF-16, which is recognised by its byte-order mark.
- * @param label the encoding of text without a mark
- * @returns undefined if the bytes are not text
- */
-export function decodeText(bytes: Uint8Array, label = 'utf-8'): string | undefined {
+/** Follows the name of a file that `decodeText` has refused. */
+export const NOT_UTF8 = 'is not UTF-8; save it as UTF-8'
+
+const UTF8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true })
+
+/** The text without its byte order mark, or undefined if the bytes are not UTF-8. */
+export function decodeUtf8(bytes: Uint8Array): string | undefined {
   try {
-    const encoding = encodingOf(bytes, label)
-    return (encoding === 'utf-8' ? UTF8 : new TextDecoder(encoding, { fatal: true })).decode(bytes)
+    return UTF8.decode(bytes)
   } catch {
     return undefined
   }
 }
 
-/** Making a decoder takes longer than decoding the usual body. */
-const UTF8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true })
-
-/** The encoding of a text, from its first three bytes. @param label the encoding of text without a mark */
-export function encodingOf([first = 0, second = 0, third]: Uint8Array, label = 'utf-8'): string {
-  // A byte-order mark counts only if text follows it.
-  const mark = third === undefined ? 0 : 256 * first + second
-  return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : label
+/** Like `decodeUtf8`, but also refuses NUL: UTF-16 without a byte order mark is valid UTF-8 full of NULs. */
+export function decodeText(bytes: Uint8Array): string | undefined {
+  const text = decodeUtf8(bytes)
+  return text?.includes('\0') ? undefined : text
 }
 
 const SPACE_OR_QUOTE = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/
 
-/** A typed or pasted name, number or address, without spaces and quotes around it, and without punctuation at its end. */
+/** A typed or pasted name, number or address, without spaces and quotes around it or punctuation after it. */
 export function trimPasted(text: string): string {
   let start = 0
   let end = text.length

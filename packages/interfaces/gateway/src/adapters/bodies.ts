@@ -36,46 +36,30 @@ export function decodeBodies(app: FastifyInstance): void {
 /** @param headers of a request whose Content-Type fastify has accepted */
 export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body | undefined {
   if (bytes === null || bytes.length === 0) return undefined
-  const { kind, unicode } = formatOf(headers)
-  const text = decodeText(bytes, unicode)
+  const kind = kindOf(headers)
+  const text = decodeText(bytes)
   if (text === undefined)
-    throw unsupported('the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8')
+    throw unsupported(
+      'the body is not UTF-8; send it in UTF-8, as PowerShell does if Content-Type says charset=utf-8'
+    )
   // A route that expects JSON parses the text whatever its type. So the values of "code" are counted too, if it begins like JSON.
   return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
 }
 
-interface Format {
-  readonly kind: Body['type']
-  readonly unicode: string
-}
+/** ASCII is a subset of UTF-8. */
+const UTF8_CHARSET = /^(?:utf-?8|(?:us-)?ascii)$/i
 
-const USUAL_FORMAT: Format = { kind: 'json', unicode: 'utf-8' }
-
-function formatOf(headers: IncomingHttpHeaders): Format {
+function kindOf(headers: IncomingHttpHeaders): Body['type'] {
   if (headers['content-type'] === 'application/json' && headers['content-encoding'] === undefined)
-    return USUAL_FORMAT
+    return 'json'
   const encoding = headers['content-encoding'] ?? 'identity'
   if (encoding.toLowerCase() !== 'identity')
     throw unsupported(`the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`)
   const charset = headers['content-type']?.split('charset=')[1] ?? 'utf-8'
-  const unicode = unicodeEncoding(charset)
-  if (unicode === undefined) throw unsupported(`the body is in ${charset.slice(0, 40)}; send it in UTF-8`)
+  if (!UTF8_CHARSET.test(charset))
+    throw unsupported(`the body is in ${charset.slice(0, 40)}; send it in UTF-8`)
   const [type = ''] = headers['content-type']?.split(';') ?? []
-  return { kind: TYPES[type.trim().toLowerCase() as keyof typeof TYPES], unicode }
-}
-
-/**
- * The standard name of a Unicode encoding, or undefined for any other encoding. All labels of UTF-8 and UTF-16 are recognized
- * (https://encoding.spec.whatwg.org/#names-and-labels). ASCII counts as UTF-8, of which it is a subset.
- */
-function unicodeEncoding(charset: string): string | undefined {
-  if (/^(?:utf-?8|(?:us-)?ascii)$/i.test(charset)) return 'utf-8'
-  try {
-    const { encoding } = new TextDecoder(charset)
-    return encoding.startsWith('utf-') ? encoding : undefined
-  } catch {
-    return undefined
-  }
+  return TYPES[type.trim().toLowerCase() as keyof typeof TYPES]
 }
 
 function unsupported(message: string): GatewayError {

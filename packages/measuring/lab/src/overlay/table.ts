@@ -41,7 +41,7 @@ const SEPARATORS = ['\t', ';', '|', ',']
 /** @param withErrors what becomes of the rows that begin with a spreadsheet error, such as `#REF!` @throws RangeError */
 export function readTable(path: string, withErrors: 'keep' | 'skip' = 'skip'): Table {
   const bytes = readFileSync(path)
-  const text = decodeText(bytes) ?? decodeText(bytes, 'windows-1252') ?? '\0'
+  const text = decodeText(bytes) ?? '\0'
   if (text.includes('\0')) throw new RangeError(`${path} is not a text file: save it as CSV in UTF-8`)
   const all = rowsOf(text.normalize('NFKC'))
   const isLeftOut = ({ text }: Row) => withErrors === 'skip' && beginsWithError(text)

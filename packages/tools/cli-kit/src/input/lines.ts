@@ -1,9 +1,12 @@
-// Splits bytes into lines. Node's `readline` also ends a line at U+2028 and U+2029, which JSON allows inside a string.
-import { encodingOf } from '@halley/model'
+// Decodes a stream of bytes, and splits it into lines. Node's `readline` also ends a line at U+2028 and
+// U+2029, which JSON allows inside a string.
+
+/** The code with which a fatal `TextDecoder` refuses bytes. */
+const NOT_TEXT = 'ERR_ENCODING_INVALID_ENCODED_DATA'
 
 /**
- * The lines of a text in UTF-8, or in UTF-16 with a byte order mark, without their line ends. The last one is what follows the last line
- * end, so it is empty if the text ends with one.
+ * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line end, so it
+ * is empty if the text ends with one.
  * @param isLenient invalid bytes become U+FFFD
  * @throws an error for which `isNotText` holds
  */
@@ -25,21 +28,16 @@ export async function* linesOf(
 }
 
 export function isNotText(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
+  return (error as NodeJS.ErrnoException).code === NOT_TEXT
 }
 
-/** Decodes the bytes as text, in pieces of any length. @throws an error for which `isNotText` holds */
+/** `decodeText` for a stream. @throws an error for which `isNotText` holds */
 export async function* textOf(source: AsyncIterable<Uint8Array>, fatal = true): AsyncGenerator<string> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined
-  // A pipe may deliver the byte order mark in pieces.
-  let start = Buffer.alloc(0)
-  for await (let bytes of source) {
-    if (decoder === undefined) {
-      bytes = start = Buffer.concat([start, bytes])
-      if (start.length < 3) continue
-      decoder = new TextDecoder(encodingOf(start), { fatal })
-    }
+  const decoder = new TextDecoder('utf-8', { fatal })
+  for await (const bytes of source) {
+    // UTF-16 without a byte order mark is valid UTF-8 full of NULs.
+    if (bytes.includes(0)) throw Object.assign(new TypeError('the text has a NUL'), { code: NOT_TEXT })
     yield decoder.decode(bytes, { stream: true })
   }
-  yield decoder?.decode() ?? new TextDecoder('utf-8', { fatal }).decode(start)
+  yield decoder.decode()
 }
