@@ -38,10 +38,9 @@ function setFlags(hasSwarms: boolean): void {
   // set only now, because V8 rejects the saved code of modules once a flag differs.
   setFlagsFromString('--heap-growing-percent=100')
   if (hasSwarms) limitYoungGeneration()
-  // The V8 of Node 24 collects the whole heap after every 64 MB of buffers, which takes half the CPU time of large puts. With this flag they
-  // count towards the heap's own limit. That costs memory, which a tracker needs for its peers.
-  else if (process.versions.v8.startsWith('13.'))
-    setFlagsFromString('--external-memory-accounted-in-global-limit')
+  // By default V8 collects the whole heap after every 64 MB of buffers, which slows large puts down. With
+  // this flag they count towards the heap's own limit. That costs memory, which a tracker needs for its peers.
+  else setFlagsFromString('--external-memory-accounted-in-global-limit')
 }
 
 /** The size at which V8's young generation stops growing, counting both of its semi-spaces. */
