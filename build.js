@@ -9,18 +9,17 @@
 //   lab.js                    the same, but a part of `program`, whose threads and processes it starts
 //   client.js                 the same, and all in one file, so that a web page can load it
 //   packages, sandbox         their modules and types, in the folders of their sources
-//   chunks                    the code of a node, with the libraries that it uses
-//   program                   all that the command runs, its dependencies included, in few files (packages/tools/cli/bin/cached-bundle.js says why)
+//   chunks                    the code of a node, with the libraries that it uses except libp2p
+//   program                   all that the command runs, its dependencies included, in few files
 //
-// In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
-// (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
-// can run it and its tests (packages/tools/cli/bin/recent-node.js). `npm test` calls this script too: the checkout may have been installed with
-// `--ignore-scripts`, or may still lack that Node.
+// In a checkout all these entries re-export the sources, so that importing `halley-dht` there runs the
+// current code. npm calls this script (`prepare`) after installing a checkout, and when it builds a package,
+// by `npm pack` or from a git URL. `npm test` calls it too, because the checkout may have been installed with
+// `--ignore-scripts`.
 //
-// Plain JavaScript, so that any Node can run it.
+// It is JavaScript, because npm also calls it below node_modules, where Node strips no types.
 import { spawnSync } from 'node:child_process'
 import {
-  appendFileSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -53,16 +52,14 @@ const ENTRIES = {
   'yjs-object': 'packages/interfaces/client/src/yjs/document'
 }
 
-const PROJECT_LIBP2P = 'packages/interfaces/library/src/start/project-libp2p'
-
-/** The sources of the library and of all below it, which are bundled (packages/tools/cli/bin/library.js). */
+/** The sources of the library and of all below it. packages/tools/cli/bin/library.ts bundles them. */
 const BUNDLED = /^(?:packages\/(?:dht|ordered|interfaces\/(?:cores|library))|sandbox)\//
 
 /** What the program reads or starts besides its modules. */
 const FILES = [
   COMMAND,
+  'packages/tools/cli/bin/check-node.js',
   'packages/tools/cli/bin/hang-up.js',
-  'packages/tools/cli/bin/recent-node.js',
   'packages/tools/cli/template',
   'sandbox/src/guest',
   'packages/ordered/aso/src/guest',
@@ -83,6 +80,8 @@ const FILES = [
 // Only a checkout has this file.
 if (!existsSync(join(ROOT, 'tsconfig.build.json'))) process.exit()
 
+await import('./packages/tools/cli/bin/check-node.js')
+
 // npm passes `--global` on to its installation in the clone. The clone then lacks its dependencies, and a link to it takes the package's place.
 if (process.env.npm_config_global === 'true' && process.env._PACOTE_NO_PREPARE_ !== undefined) {
   console.error(
@@ -95,7 +94,7 @@ rmSync(DIST, { recursive: true, force: true })
 mkdirSync(DIST)
 if (isPacked()) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
-  const imported = [...Object.values(ENTRIES), PROJECT_LIBP2P].map((source) => `${source}.ts`)
+  const imported = Object.values(ENTRIES).map((source) => `${source}.ts`)
   for (const name of readdirSync(DIST, { recursive: true, encoding: 'utf8' })) {
     const file = name.split(sep).join('/')
     const hasOnlyTypes = BUNDLED.test(file) || file.startsWith('packages/measuring/lab/')
@@ -103,19 +102,16 @@ if (isPacked()) {
     else if (file.endsWith('.js') && hasOnlyTypes) rmSync(join(DIST, file))
     else if (file.endsWith('.js')) imported.push(...importByPath(file))
   }
-  run('packages/tools/cli/bin/bundle.js', join(DIST, 'program'), DIST)
-  const { bundleLibrary } = await import('./packages/tools/cli/bin/library.js')
+  run('packages/tools/cli/bin/bundle.ts', join(DIST, 'program'), DIST)
+  const { bundleLibrary } = await import('./packages/tools/cli/bin/library.ts')
   const entries = [...new Set(imported)].filter((source) => BUNDLED.test(source))
   await bundleLibrary(entries, DIST, readFileSync(join(DIST, 'program/interpreter.wasm')))
   for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
-  const noting = `import { noteEntry } from './${PROJECT_LIBP2P}.js'\nnoteEntry(import.meta.url)\n`
-  appendFileSync(join(DIST, 'index.js'), noting)
   writeFileSync(join(DIST, 'lab.js'), "export * from './program/lab.mjs'\n")
   cpSync(join(DIST, 'program/client.js'), join(DIST, 'client.js'))
 } else {
   writeEntries('..', 'ts')
-  if (isInstalled()) await ensureNode()
 }
 
 /** @param {string} path */
@@ -128,39 +124,6 @@ function isPacked() {
   const { npm_config_user_agent: manager = 'npm/', npm_package_resolved: folder = '' } = process.env
   if (process.argv[2] === '--sources') return false
   return !manager.startsWith('npm/') || (existsSync(folder) && realpathSync(folder) === realpathSync(ROOT))
-}
-
-/**
- * Whether this runs at the end of an installation, or by hand. npm runs it in the middle of one as well, hidden, and undoes everything if it
- * fails; then the first variable is set. The second one is set in the clone of a git URL, which npm removes when it has the package.
- */
-function isInstalled() {
-  const { npm_package_dev: middle, _PACOTE_NO_PREPARE_: clone } = process.env
-  return middle === undefined && clone === undefined && process.argv[2] !== '--sources'
-}
-
-async function ensureNode() {
-  const { installNode, isRecent, NEEDED, NEEDED_BY_TESTS } = await import(
-    './packages/tools/cli/bin/recent-node.js'
-  )
-  if (isRecent(process.versions.node, NEEDED_BY_TESTS)) return
-  try {
-    await installNode()
-  } catch (error) {
-    const runsHalley = isRecent(process.versions.node)
-    const need = runsHalley
-      ? `Halley and its examples run on this Node, but its tests and benchmarks need Node ${NEEDED_BY_TESTS}`
-      : `Halley needs Node ${NEEDED}`
-    console.error(`
-${need} or newer, and this is ${process.version}.
-A newer one could not be installed into this checkout: ${/** @type {Error} */ (error).message}
-
-Everything else is installed. To get a newer Node, do one of these:
-- Install Node ${NEEDED_BY_TESTS} from https://nodejs.org.
-- Run "npm run prepare", which installs it from conda-forge. It needs micromamba (https://mamba.readthedocs.io), mamba or conda.
-`)
-    if (!runsHalley || process.env.npm_lifecycle_event === 'pretest') process.exit(1)
-  }
 }
 
 /** @param {string} program @param {string[]} words */

@@ -1,4 +1,4 @@
-// Keeps a bundle of the program in node_modules, and makes a new one (bundle.js) when a source has changed.
+// Keeps a bundle of the program in node_modules, and makes a new one (bundle.ts) when a source has changed.
 //
 // The program and its dependencies are 1,500 modules. Loading them one by one takes half a second of CPU at each start, and 19 MB of memory
 // for as long as the node runs (docs/operate/resources.md). The bundle has few files:
@@ -25,8 +25,8 @@ import process from 'node:process'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
 const CHECKOUT = fileURLToPath(new URL('../../../../', import.meta.url))
-const BUILDER = fileURLToPath(new URL('./bundle.js', import.meta.url))
-const CONSOLE = fileURLToPath(new URL('../../console/bin/build.js', import.meta.url))
+const BUILDER = fileURLToPath(new URL('./bundle.ts', import.meta.url))
+const CONSOLE = fileURLToPath(new URL('../../console/bin/build.ts', import.meta.url))
 const SOURCES = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 
 /** Number of bundles that are kept. A running process may still load a file from an older one. */

@@ -83,7 +83,11 @@ test('an installed package stays as it is when npm prepares it again', async (t)
 
 test('a global installation from a git URL, which npm gets wrong, names the way that works', async (t) => {
   const env = { npm_config_global: 'true', _PACOTE_NO_PREPARE_: 'git+file:///halley' }
-  const { status, stderr } = await prepare(t, ['tsconfig.build.json'], env)
+  const { status, stderr } = await prepare(
+    t,
+    ['tsconfig.build.json', 'packages/tools/cli/bin/check-node.js'],
+    env
+  )
   assert.equal(status, 1)
   assert.match(stderr, /npm pack URL/)
 })

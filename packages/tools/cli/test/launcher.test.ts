@@ -1,25 +1,16 @@
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { appendFile, cp, mkdir, readdir, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { GREETING, running } from './captured.ts'
+import { running } from './captured.ts'
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 
-// A Node that is too old for Halley. `.ci/install` provides one, and some machines have one of their own.
-const OLD = [process.env.HALLEY_TOO_OLD_NODE, '/usr/bin/node', '/usr/local/bin/node'].find((file) => {
-  if (file === undefined || !existsSync(file)) return false
-  const version = execFileSync(file, ['-p', 'process.versions.node'], { encoding: 'utf8' })
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  return major < 22 || (major === 22 && minor < 18)
-})
-const skip = OLD === undefined && 'HALLEY_TOO_OLD_NODE names no Node older than 22.18'
-
-test('on a recent Node, the launcher runs the program with its arguments and exit code', async (t) => {
+test('the launcher runs the program with its arguments and exit code', async (t) => {
   assert.equal((await running(t, ['--help']).ended).code, 0)
   assert.equal((await running(t, ['get']).ended).code, 2)
   const failing = running(t, ['try', '/nowhere'])
@@ -27,48 +18,14 @@ test('on a recent Node, the launcher runs the program with its arguments and exi
   assert.match(failing.err, /^halley: [^\n]+\n$/)
 })
 
-test('on an old Node', { skip }, async (t) => {
-  // This checkout has a Node of its own only if an old one has installed it.
-  const checkout = await copiedCheckout(t)
-  await mkdir(join(checkout, 'node_modules/.bin'))
-  await symlink(process.execPath, join(checkout, 'node_modules/.bin/node'))
-  const launch = (t: TestContext, args: readonly string[]) =>
-    running(t, args, OLD, join(checkout, 'packages/tools/cli/bin/halley.js'))
-  const startNode = async (t: TestContext) => {
-    const node = launch(t, [
-      'start',
-      '--data',
-      join(temporaryFolder(t), 'd'),
-      '--http',
-      '127.0.0.1:0',
-      '--json'
-    ])
-    await node.says('"started"')
-    return node
-  }
-
-  await t.test('the launcher starts the Node of the checkout', async (t) => {
-    assert.equal((await launch(t, ['get']).ended).code, 2)
-    const trying = launch(t, ['try', GREETING])
-    await trying.says('Hello world!')
-    assert.equal((await trying.ended).code, 0)
-    assert.equal(trying.err, '')
+for (const script of ['packages/tools/cli/bin/halley.js', 'build.js'])
+  test(`on an older Node, ${script} ends with one sentence`, () => {
+    const older = `Object.defineProperty(process, 'version', { value: 'v25.9.0' })`
+    const words = ['--import', `data:text/javascript,${older}`, script, '--help']
+    const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: CHECKOUT, encoding: 'utf8' })
+    const sentence = 'Halley needs Node.js 26 or newer (https://nodejs.org), but this is v25.9.0.\n'
+    assert.deepEqual([status, stdout, stderr], [1, '', sentence])
   })
-
-  await t.test('the launcher passes signals and the exit code on', async (t) => {
-    const node = await startNode(t)
-    node.child.kill('SIGINT')
-    assert.deepEqual(await node.ended, { code: 0, signal: null })
-    await node.says('"stopped"')
-  })
-
-  await t.test('the program ends when its launcher is killed', async (t) => {
-    const node = await startNode(t)
-    node.child.kill('SIGKILL')
-    // `close` comes when nobody holds the node's stdout any more.
-    assert.deepEqual(await node.ended, { code: null, signal: 'SIGKILL' })
-  })
-})
 
 test('the bundle is small, and is built again only when a source has changed', async (t) => {
   const checkout = await copiedCheckout(t)
@@ -116,7 +73,7 @@ test('a program that cannot be bundled runs from its sources, and says why', asy
   )
 })
 
-/** The sources with the packages of this checkout, but without its cache and its Node. */
+/** The sources with the packages of this checkout, but without its cache. */
 async function copiedCheckout(t: TestContext): Promise<string> {
   const checkout = join(temporaryFolder(t), 'checkout')
   for (const part of ['packages', 'sandbox', 'examples', 'docs', 'package.json', 'package-lock.json'])

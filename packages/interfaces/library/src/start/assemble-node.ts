@@ -29,12 +29,7 @@ import {
   sha256,
   showDuration
 } from '@halley/model'
-import {
-  createLibp2pNetwork,
-  type Libp2pNetworkOptions,
-  type Network,
-  useProgramsAddressFormats
-} from '@halley/network'
+import { createLibp2pNetwork, type Libp2pNetworkOptions, type Network } from '@halley/network'
 import { lacksDescriptors } from '@halley/network/machine'
 import type { Sandbox } from '@halley/sandbox'
 import type { HalleyNode } from '../api/api.ts'
@@ -84,7 +79,6 @@ export async function assembleNode(given: CreateNodeOptions): Promise<HalleyNode
   const options = withoutMistakes(given)
   const closers: Closers = []
   try {
-    if ((options.transports ?? options.services) !== undefined) await useProgramsAddressFormats()
     return await assemble(withAddressLists(options), closers)
   } catch (error) {
     await closeAll(closers)
@@ -492,8 +486,8 @@ async function joinNetwork(
       ...events,
       onListening: (ports) => {
         void addressBook.writePorts(ports)
-        // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start. They are stored only after
-        // the network has accepted their addresses, because Halley's first release does not start on a folder with an invalid one.
+        // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start.
+        // They are stored only now that the network has accepted their addresses, so no invalid one is kept.
         void addressBook.add(bootstrap)
       }
     }

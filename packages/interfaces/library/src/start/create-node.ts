@@ -1,10 +1,8 @@
 // createNode, the entry point of the library.
 import type { ServiceMap } from '@halley/network'
 import type { HalleyNode } from '../api/api.ts'
+import { withCompileCache } from './compile-cache.ts'
 import type { CreateNodeOptions } from './options.ts'
-import { assemblyForProject } from './project-libp2p.ts'
-
-type Assembly = typeof import('./assemble-node.ts')
 
 /**
  * Starts a node and joins the network.
@@ -14,9 +12,9 @@ type Assembly = typeof import('./assemble-node.ts')
 export async function createNode<Services extends ServiceMap = ServiceMap>(
   options: CreateNodeOptions<Services> = {}
 ): Promise<HalleyNode<Services>> {
-  const url = assemblyForProject(options as CreateNodeOptions)
-  // Loaded on demand, so that programs which use only simulated nodes do not load the code of network and disk.
-  const { assembleNode }: Assembly = await (url === undefined ? import('./assemble-node.ts') : import(url))
+  // Loaded on demand, so that the cache comes before libp2p, and so that programs which use only simulated
+  // nodes do not load the code of network and disk.
+  const { assembleNode } = await withCompileCache(() => import('./assemble-node.ts'))
   // The node only passes the services on, so it need not know their types.
   return (await assembleNode(options as CreateNodeOptions)) as HalleyNode<Services>
 }

@@ -1,26 +1,23 @@
-// node bundle.js FOLDER [SOURCES]: bundles the program into a few files in FOLDER (cached-bundle.js says why), and what nodes serve to
-// browsers: the client for web pages, and the console.
+// node bundle.ts FOLDER [SOURCES]: bundles the program into a few files in FOLDER (cached-bundle.js says
+// why), and what nodes serve to browsers: the client for web pages, and the console.
 //
-// Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this checkout by default.
-//
-// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
-import { readFile, rm, writeFile } from 'node:fs/promises'
+// Some modules read files beside their own source. In the bundle they find them below SOURCES, which is this
+// checkout by default.
+import { readFile, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import process from 'node:process'
-import { fileURLToPath, pathToFileURL } from 'node:url'
-import { build } from 'esbuild'
-import { buildConsole } from '../../console/bin/build.js'
-import { saveLicences } from './licences.js'
+import { fileURLToPath } from 'node:url'
+import { build, type OnLoadArgs, type OnLoadResult } from 'esbuild'
+import { loadMetered } from '../../../../sandbox/src/wasm/metered.ts'
+import { buildConsole } from '../../console/bin/build.ts'
+import { saveLicences } from './licences.ts'
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 const [folder = '', sources = CHECKOUT] = process.argv.slice(2)
 const isPackage = sources !== CHECKOUT
 
-/**
- * Modules that are not imported, but found by a URL. In the bundle they are beside the program, and have other names.
- * @type {Record<string, string>}
- */
-const BESIDE = {
+/** Modules that are not imported, but found by a URL. In the bundle they are beside the program. */
+const BESIDE: Record<string, string> = {
   "new URL('./worker.ts', import.meta.url)": "new URL('./worker.mjs', import.meta.url)",
   "new URL('./thread.ts', import.meta.url)": "new URL('./thread.mjs', import.meta.url)",
   "new URL('./lint-thread.ts', import.meta.url)": "new URL('./lint-thread.mjs', import.meta.url)",
@@ -31,7 +28,7 @@ const BESIDE = {
 
 const METERED = join(CHECKOUT, 'sandbox/src/wasm/metered.ts')
 
-/** What the program has in place of that file. The binary is beside it (`saveInterpreter`). */
+/** What the program has in place of that file. The binary is beside it. */
 const READS_METERED = `import { readFile } from 'node:fs/promises'
 export async function loadMetered() {
   return { module: new WebAssembly.Module(await readFile(new URL('./interpreter.wasm', import.meta.url))) }
@@ -52,7 +49,7 @@ const { metafile } = await build({
   splitting: true,
   platform: 'node',
   format: 'esm',
-  target: 'node22.18',
+  target: 'node26',
   // The applications import the package by its name, whose files in `dist` are written after the bundle.
   alias: {
     'halley-dht': join(CHECKOUT, 'packages/interfaces/library/src/index.ts'),
@@ -90,35 +87,12 @@ await build({
 })
 
 await buildConsole(join(folder, 'console'))
-await saveInterpreter()
+// The interpreter gets its metering now, so that a node serves calls sooner after its start.
+await writeFile(join(folder, 'interpreter.wasm'), (await loadMetered()).binary)
 if (metafile !== undefined) await saveLicences(folder, Object.keys(metafile.inputs))
 
-/** Adds the metering to the interpreter now, so that a node serves calls sooner after its start. */
-async function saveInterpreter() {
-  // An older Node cannot import TypeScript.
-  const outfile = join(folder, 'rewriter.mjs')
-  const engine = import.meta.resolve('quickjs-emscripten')
-  await build({
-    entryPoints: [METERED],
-    outfile,
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    alias: { 'quickjs-emscripten': engine },
-    external: [engine],
-    logLevel: 'error'
-  })
-  const { loadMetered } = await import(pathToFileURL(outfile).href)
-  await writeFile(join(folder, 'interpreter.wasm'), (await loadMetered()).binary)
-  await rm(outfile)
-}
-
-/**
- * Replaces `import.meta.url` in a module by the URL of its source.
- * @param {{ path: string }} module
- * @returns {Promise<import('esbuild').OnLoadResult | undefined>}
- */
-async function withSourceUrl({ path }) {
+/** Replaces `import.meta.url` in a module by the URL of its source. */
+async function withSourceUrl({ path }: OnLoadArgs): Promise<OnLoadResult | undefined> {
   if (path === METERED) return { contents: READS_METERED, loader: 'js' }
   const text = await readFile(path, 'utf8')
   if (!text.includes('import.meta.url')) return undefined

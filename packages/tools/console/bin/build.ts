@@ -1,4 +1,5 @@
-// Bundles the console for browsers. packages/tools/cli/bin/bundle.js calls this, and nodes serve the files (packages/interfaces/gateway/src/routes/console.ts).
+// Bundles the console for browsers. packages/tools/cli/bin/bundle.ts calls this, and nodes serve the files
+// (packages/interfaces/gateway/src/routes/console.ts).
 //
 //   index.html                 the page
 //   main-HASH.js, …            its modules; the editor and the figures are loaded when they are needed
@@ -7,23 +8,18 @@
 //   interpreter-HASH.wasm      the JavaScript engine of the sandbox
 //
 // All are compressed already. The names change with the contents, so browsers keep the files for ever.
-//
-// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { build } from 'esbuild'
+import { type BuildOptions, type BuildResult, build, type OnLoadArgs, type PluginBuild } from 'esbuild'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/tools/console/src')
 
-/**
- * What the worker gets in place of modules of Node.js, and of the engine and the threads of the sandbox.
- * @type {Record<string, string>}
- */
-const IN_BROWSER = {
+/** What the worker gets in place of modules of Node.js, and of the engine and the threads of the sandbox. */
+const IN_BROWSER: Record<string, string> = {
   'node:buffer': 'others.ts',
   'node:crypto': 'crypto.ts',
   'node:zlib': 'zlib.ts',
@@ -44,7 +40,6 @@ const OF_LIBRARY = `
   export { Client, HalleyError, Logs, Operators } from '@halley/local-client'
   export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'`
 
-/** @satisfies {import('esbuild').BuildOptions} */
 const COMMON = {
   bundle: true,
   format: 'esm',
@@ -58,10 +53,10 @@ const COMMON = {
   chunkNames: '[name]-[hash]',
   assetNames: '[name]-[hash]',
   loader: { '.wasm': 'copy', '.svg': 'copy' }
-}
+} satisfies BuildOptions
 
-/** @param {string} folder is made */
-export async function buildConsole(folder) {
+/** Creates the folder, with the console's files. */
+export async function buildConsole(folder: string): Promise<void> {
   const assets = await build({
     ...COMMON,
     entryPoints: {
@@ -106,8 +101,8 @@ export async function buildConsole(folder) {
     await writeFile(`${path}.gz`, gzipSync(contents, { level: 9 }))
 }
 
-/** The file that an entry point became. @param {import('esbuild').BuildResult} result @param {string} entry */
-function nameOf({ outputFiles = [] }, entry, ending = '.js') {
+/** The file that an entry point became. */
+function nameOf({ outputFiles = [] }: BuildResult, entry: string, ending = '.js') {
   const names = outputFiles.map(({ path }) => path.split(/[\\/]/).at(-1) ?? '')
   return names.find((name) => name.startsWith(`${entry}-`) && name.endsWith(ending))
 }
@@ -125,9 +120,8 @@ async function readRemedies() {
   )
 }
 
-/** @param {string} text in Markdown */
-function withoutLinks(text) {
-  return text.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+function withoutLinks(markdown: string): string {
+  return markdown.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
 }
 
 /** The objects in JavaScript, with the first paragraph of their pages. */
@@ -161,10 +155,9 @@ async function readComet() {
   }))
 }
 
-/** Replaces a module that reads guest code from its folder by one that contains that code. @param {{ path: string }} module */
-async function withGuestFiles({ path }) {
-  /** @type {Record<string, string>} */
-  const files = {}
+/** Replaces a module that reads guest code from its folder by one that contains that code. */
+async function withGuestFiles({ path }: OnLoadArgs) {
+  const files: Record<string, string> = {}
   for (const file of await readdir(dirname(path), { recursive: true }))
     if (file.endsWith('.js'))
       files[file.replaceAll(sep, '/')] = await readFile(join(dirname(path), file), 'utf8')
@@ -173,20 +166,19 @@ async function withGuestFiles({ path }) {
   }
 }
 
-/** Replaces the module that reads the library of streams. @param {{ path: string }} module */
-async function withStreamsLibrary({ path }) {
+/** Replaces the module that reads the library of streams. */
+async function withStreamsLibrary({ path }: OnLoadArgs) {
   const text = await readFile(createRequire(path).resolve('web-streams-polyfill'), 'utf8')
   return { contents: `export const readStreamsLibrary = () => ${JSON.stringify(text)}` }
 }
 
-/** Puts the code that runs inside the sandbox into a bundle. The package's library is built with this too. @param {import('esbuild').PluginBuild} bundler */
-export function embedGuestCode(bundler) {
+/** Puts the code that runs inside the sandbox into a bundle. The package's library is built with this too. */
+export function embedGuestCode(bundler: PluginBuild): void {
   bundler.onLoad({ filter: /[\\/]guest[\\/]files\.ts$/ }, withGuestFiles)
   bundler.onLoad({ filter: /[\\/]web[\\/]streams-library\.ts$/ }, withStreamsLibrary)
 }
 
-/** @param {import('esbuild').PluginBuild} bundler */
-function inBrowser(bundler) {
+function inBrowser(bundler: PluginBuild): void {
   bundler.onResolve({ filter: /^(node:|\.\/)/ }, ({ path, importer }) => {
     const isOurs = path.startsWith('node:') || relative(ROOT, importer).startsWith('sandbox')
     const file = isOurs ? IN_BROWSER[path] : undefined

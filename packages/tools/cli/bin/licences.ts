@@ -1,11 +1,9 @@
 // Collects the licences of the libraries in a bundle, which have to come with their code.
-//
-// This is plain JavaScript, because npm also runs it on older versions of Node (build.js).
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-/** @param {string} folder gets LICENSES.txt @param {string[]} modules the paths of the bundle's sources */
-export async function saveLicences(folder, modules) {
+/** Writes LICENSES.txt into the folder. `modules` are the paths of the bundle's sources. */
+export async function saveLicences(folder: string, modules: string[]): Promise<void> {
   const libraries = new Set(modules.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
   const texts = []
   for (const library of [...libraries].sort())
