@@ -13,9 +13,13 @@ import {
   symlinkSync
 } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 
 export const ROOT = join(import.meta.dirname, '../..')
+
+/** The commit from which a rolling upgrade is tested: 0.9.0. */
+export const PREVIOUS_RELEASE = '1812450b'
 
 /** An entry of package-lock.json. A workspace is a `link` to the folder `resolved`. */
 interface Locked {
@@ -84,7 +88,11 @@ export function packageIn(checkout: string, name: string): string {
 export const launcherIn = (checkout: string): string =>
   join(packageIn(checkout, '@halley/cli'), 'bin/halley.js')
 
-/** Links the release to the packages of this checkout, which is far cheaper than `npm ci`. Returns false if any of them differs. */
+/** Imports a file of a checkout. */
+export const importFrom = <Module>(checkout: string, path: string): Promise<Module> =>
+  import(pathToFileURL(join(checkout, path)).href)
+
+/** Links the release to this checkout's packages, which is far cheaper than `npm ci`. False if any differs. */
 function linkPackages(folder: string): boolean {
   const own = packagesOf(ROOT)
   const wanted = [...packagesOf(folder)]

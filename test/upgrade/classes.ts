@@ -1,8 +1,15 @@
 // Classes in a cluster that has nodes of two versions. Their instances work, and are upgraded.
-import { counterCode, MERGING } from '../support/class-code.ts'
+import { classCode, MERGING } from '../support/class-code.ts'
 import type { Network } from './network.ts'
 
 const IDS = Array.from({ length: 24 }, (_, at) => `i${at}`)
+
+const counter = (edition: number, members: string): string => `export default class Counter {
+  count = 0
+  add() { return ++this.count }
+  edition() { return ${edition} }
+  ${members}
+}`
 
 export class Classes {
   readonly #network: Network
@@ -15,14 +22,14 @@ export class Classes {
   }
 
   /** Deploys a new version through a node, and calls all instances through the first. */
-  async deploy(at: number): Promise<void> {
+  async deploy(at: number, compile = classCode): Promise<void> {
     const network = this.#network
     this.#edition++
     for (const [name, members] of [
       ['ordered', ''],
       ['merging', MERGING]
     ] as const) {
-      await network.succeed(at, 'PUT', `classes/${name}`, await counterCode(this.#edition, members))
+      await network.succeed(at, 'PUT', `classes/${name}`, await compile(counter(this.#edition, members)))
       for (const id of IDS) await this.#add(`${name}/${id}`)
       await this.#checkSwept(name)
     }

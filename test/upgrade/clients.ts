@@ -15,6 +15,9 @@ const REST_MS = 45_000
 /** Concurrent requests in the final read of everything. */
 const READERS = 16
 
+/** The prefix of a path in the ordered key space. Other paths are relative to /v1/objects/. */
+export const ORDERED = '../ordered/'
+
 export interface Asked {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** The key, perhaps with a query. */

@@ -1,7 +1,7 @@
-// A workload for versions that both have classes: one client keeps calling an ordered instance while the nodes are replaced. Each call
-// writes a row and sends a message, and must take effect exactly once.
+// One client keeps calling an ordered instance while the nodes are replaced. Each call writes a row and sends
+// a message, and must take effect exactly once.
 import { isDeepStrictEqual } from 'node:util'
-import { classCode } from '../support/class-code.ts'
+import type { classCode } from '../support/class-code.ts'
 import { until } from '../support/wait.ts'
 import type { Network } from './network.ts'
 import type { Pace } from './pace.ts'
@@ -29,10 +29,13 @@ export class Ledger {
     this.#network = network
   }
 
+  async deploy(compile: typeof classCode): Promise<void> {
+    await this.#network.succeed('any', 'PUT', 'classes/ledger', await compile(LEDGER))
+  }
+
   /** Makes calls until `pace` ends, and then checks both instances. */
   async work(pace: Pace): Promise<void> {
     const network = this.#network
-    if (this.#count === 0) await network.succeed('any', 'PUT', 'classes/ledger', await classCode(LEDGER))
     while (!pace.isOver) {
       const { value } = await network.succeed('any', 'POST', 'classes/ledger/main/add', [])
       network.expect('the next entry of the ledger', value, ++this.#count)

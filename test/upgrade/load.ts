@@ -1,9 +1,12 @@
 // The workload of the rolling upgrade test: every kind of data that a user could lose.
-import type { Clients } from './clients.ts'
+import { SHARED_CODE_CHARACTERS } from '@halley/model'
+import { type Clients, ORDERED } from './clients.ts'
 import type { Pace } from './pace.ts'
-import { padded } from './released.ts'
 
 type Worker = (clients: Clients, name: string, pace: Pace) => Promise<void>
+
+/** Pads code, so that nodes store and send it by its hash. */
+const padded = (code: string): string => `${code} //`.padEnd(2 * SHARED_CODE_CHARACTERS, '.')
 
 /** Each put supersedes the value that was read before it. */
 const values: Worker = async (clients, name, pace) => {
@@ -95,7 +98,7 @@ interface Planner {
 /** An object has room for the timers of this many steps, even if none of them has run yet. */
 const STEPS_PER_PLANNER = 12
 
-/** Objects whose code, state and timers all keep changing, so that each release continues versions that the other has written. */
+/** Objects whose code, state and timers keep changing, so that each release continues the other's versions. */
 const planners: Worker = async (clients, name, pace) => {
   for (let step = 1; !pace.isOver; step++) {
     const key = `planner-${name}-${Math.ceil(step / STEPS_PER_PLANNER)}`
@@ -129,8 +132,8 @@ const lifetimes: Worker = async (clients, name, pace) => {
 }
 
 /**
- * A retried put may have created two versions at two coordinators. The client knows only one, and only that one must stay deleted. A node
- * of the first release may refuse a delete with that context, and says what to do instead.
+ * A retried put may have created two versions at two coordinators. The client knows only one, and only that
+ * one must stay deleted.
  */
 const deletions: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
@@ -138,13 +141,7 @@ const deletions: Worker = async (clients, name, pace) => {
     const put = await clients.ask({ method: 'PUT', path: key, body: { value: count } })
     await pace.pause(200)
     if (put === undefined) continue
-    const remove = (context: string | undefined) =>
-      clients.ask({ method: 'DELETE', path: key, context, fine: [404, 409] })
-    let deleted = await remove(put.context)
-    if (deleted?.status === 409) {
-      clients.remark('DELETE CONFLICT, mended by the context of a get')
-      deleted = await remove((await clients.ask({ method: 'GET', path: key, fine: [404] }))?.context)
-    }
+    const deleted = await clients.ask({ method: 'DELETE', path: key, context: put.context, fine: [404] })
     // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be unreachable for now.
     const gone = put.body.versions ?? []
     if (deleted?.status === 200)
@@ -157,12 +154,9 @@ const deletions: Worker = async (clients, name, pace) => {
   }
 }
 
-/** The statuses from a node that does not support conditions, and from one that forwarded to such a node. */
-const UNSUPPORTED = [400, 501]
-
 /**
- * Three clients race to create one object. The condition is in the query, which old nodes refuse, whereas they would ignore the header.
- * While a node joins or leaves, two clients may both succeed (docs/build/objects.md, Conditions); both values must then be present.
+ * Three clients race to create one object. While a node joins or leaves, two clients may both succeed
+ * (docs/build/objects.md, Conditions); both values must then be present.
  */
 const claims: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
@@ -170,7 +164,7 @@ const claims: Worker = async (clients, name, pace) => {
     const answers = await Promise.all(
       [1, 2, 3].map(async (value) => {
         const asked = { method: 'PUT', path: `${key}?ifNoneMatch=*`, body: { value } } as const
-        const answer = await clients.ask({ ...asked, fine: [412, ...UNSUPPORTED] })
+        const answer = await clients.ask({ ...asked, fine: [412] })
         return answer?.status === 200 ? value : undefined
       })
     )
@@ -181,8 +175,19 @@ const claims: Worker = async (clients, name, pace) => {
   }
 }
 
+/** Ordered values. Each put replaces the one before it. */
+const orderedValues: Worker = async (clients, name, pace) => {
+  for (let count = 1; !pace.isOver; count++) {
+    const key = `${ORDERED}value-${name}-${count % 10}`
+    if ((await clients.ask({ method: 'PUT', path: key, body: { value: count } })) !== undefined)
+      clients.promise(key, `value ${count}`, ([value]) => Number(value) >= count)
+    await pace.pause(100)
+  }
+}
+
 const WORKERS: Readonly<Record<string, Worker>> = {
   values,
+  orderedValues,
   counters,
   alarms,
   lifetimes,

@@ -1,11 +1,10 @@
-// Five nodes of one network, each of which may run another version. A node keeps its folder, its ports and its flags.
+// Five nodes of one network, each of which may run another version. A node keeps its folder, ports and flags.
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Processes, Started, Surroundings } from '../force/processes.ts'
-import { freePorts, LAUNCHER } from '../support/program.ts'
+import type { Processes, Started } from '../force/processes.ts'
+import { freePorts } from '../support/program.ts'
 import { eventually, LIMIT_MS, until } from '../support/wait.ts'
-import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 
@@ -14,7 +13,6 @@ const POLL_MS = 500
 interface Place {
   readonly listen: string
   readonly http: string
-  launcher?: string
   up?: Started | undefined
   /** The end of what it wrote to stderr. */
   said: string
@@ -33,32 +31,22 @@ interface Body {
   readonly beforeStop?: readonly string[]
 }
 
-/** How the program of a version is started. */
-type Launch = (launcher: string) => Surroundings
-
 export class Network {
   readonly names = NAMES
   /** Things that no node should do: exit with a failure, or log a fault. */
   readonly faults: string[] = []
   readonly #processes: Processes
   readonly #placement: string
-  readonly #launch: Launch
   readonly #places = new Map<string, Place>()
   #turn = 0
 
-  private constructor(processes: Processes, placement: string, launch: Launch) {
+  private constructor(processes: Processes, placement: string) {
     this.#processes = processes
-    this.#launch = launch
     this.#placement = placement
   }
 
-  static async start(
-    processes: Processes,
-    placement: string,
-    launcher: string,
-    launch: Launch = (launcher) => ({ launcher })
-  ): Promise<Network> {
-    const network = new Network(processes, placement, launch)
+  static async start(processes: Processes, placement: string, launcher: string): Promise<Network> {
+    const network = new Network(processes, placement)
     // Outgoing sockets never get these ports, so they stay free while a node is down.
     let port = await freePorts(2 * NAMES.length)
     for (const name of NAMES) {
@@ -75,22 +63,17 @@ export class Network {
     return [...this.#places.values()].map(({ http }) => `http://${http}`)
   }
 
-  /** The names of the nodes that run. */
-  get up(): string[] {
-    return NAMES.filter((name) => this.#place(name).up !== undefined)
+  /** Where visiting nodes reach the nodes that are up. */
+  get addresses(): string[] {
+    return [...this.#places.values()].flatMap(({ up }) => up?.addresses ?? [])
   }
 
-  /**
-   * Waits until no reason speaks against a stop, as `halley health --before-stop` does. It asks a current node, because those of 0.3.0 take
-   * the lazy copies of busy objects for missing ones. If there is none, no node has been stopped yet.
-   */
-  async mayStop(): Promise<void> {
-    const at = NAMES.findLastIndex((name) => this.#place(name).launcher === LAUNCHER)
-    if (at === -1) return
-    await this.poll(at, 'health', ({ beforeStop }) => beforeStop?.length === 0)
+  /** Waits until the cluster can spare a node, as `halley health --before-stop` does there. */
+  mayStop(at: number): Promise<void> {
+    return this.poll(at, 'health', ({ beforeStop }) => beforeStop?.length === 0)
   }
 
-  /** Waits for an answer that satisfies a condition. It asks seldom, because such a question may keep the whole cluster busy. */
+  /** Waits for an answer that satisfies a condition. It asks seldom, because each question may be costly. */
   async poll(at: number, path: string, isDone: (answer: Body) => boolean): Promise<void> {
     let answer: Body
     const attempt = async () => {
@@ -102,11 +85,6 @@ export class Network {
 
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
   async replace(name: string, launcher: string, how: 'stop' | 'kill'): Promise<void> {
-    await this.stop(name, how)
-    await this.restart(name, launcher)
-  }
-
-  async stop(name: string, how: 'stop' | 'kill'): Promise<void> {
     const { up } = this.#place(name)
     assert.ok(up !== undefined, `${name} is not up`)
     if (how === 'kill') await this.#processes.kill(up)
@@ -115,16 +93,8 @@ export class Network {
       if (code !== 0) this.faults.push(`${name} ended with ${code}: ${this.#place(name).said}`)
     }
     this.#place(name).up = undefined
-  }
-
-  async restart(name: string, launcher: string): Promise<void> {
-    await prepareFolder(this.#processes, `${this.#placement}-${name}`, launcher)
     await this.#start(name, launcher)
     await this.#healthy([name])
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    for (const { up } of this.#places.values()) up?.process.kill(signal)
   }
 
   expect(what: string, found: unknown, expected: unknown): void {
@@ -133,7 +103,7 @@ export class Network {
   }
 
   async expectAllUnderstood(): Promise<void> {
-    for (const name of this.up)
+    for (const name of NAMES)
       this.expect(`the number of messages that ${name} could not read`, await this.#unread(name), 0)
   }
 
@@ -163,23 +133,17 @@ export class Network {
     return (await (await fetch(`${this.urls[at]}/v1/${path}`, { method, ...sent })).json()) as Body
   }
 
-  async end(): Promise<void> {
-    await this.#processes.kill(...[...this.#places.values()].flatMap(({ up }) => up ?? []))
-  }
-
   async #start(name: string, launcher: string): Promise<void> {
     const place = this.#place(name)
     place.said = ''
-    place.launcher = launcher
-    const others = [...this.#places].flatMap(([other, { up }]) =>
-      other === name ? [] : (up?.addresses ?? [])
-    )
     const starting = this.#processes.start(
       `${this.#placement}-${name}`,
-      others,
+      this.addresses,
       ['--placement', this.#placement],
       {
-        ...{ listen: place.listen, http: place.http, ...this.#launch(launcher) },
+        listen: place.listen,
+        http: place.http,
+        launcher,
         onError: (text) => this.#said(name, text)
       }
     )

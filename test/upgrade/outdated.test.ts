@@ -1,22 +1,35 @@
-// A cluster of a release that is too old for a rolling upgrade. A node that is upgraded alone refuses the others, and names the release to
-// install first. If all nodes are stopped and upgraded together, the cluster has its data, and today's features.
+// A cluster of a release that is too old for a rolling upgrade. A node that is upgraded alone refuses the
+// others, and names the release to install first. If all nodes are stopped and upgraded together, the cluster
+// has its data.
 import assert from 'node:assert/strict'
-import { acquainted, get, type Processes, put, type Started } from '../force/processes.ts'
+import { type TestContext, test } from 'node:test'
+import { acquainted, get, Processes, put, type Started } from '../force/processes.ts'
+import { temporaryFolder } from '../support/folder.ts'
 import { freePorts, LAUNCHER } from '../support/program.ts'
 import { until } from '../support/wait.ts'
+import { checkOut, launcherIn } from './checkout.ts'
 
-const ADVICE = /runs Halley 0\.[12]\.0, which is too old .* install 0\.3\.0 there first/
+const COMMIT_OF_0_8 = 'bbe72deb'
 
-const DATE = { $object: ['Date', '2030-01-01T00:00:00.000Z'] }
+const ADVICE = /runs Halley 0\.8\.0, which is too old .*0\.9\.0/
+
+test('nodes of 0.8.0 are refused, and their folders open', async (t) => {
+  const checkout = temporaryFolder(t)
+  await checkOut(COMMIT_OF_0_8, checkout)
+  for (const placement of ['xor', 'ring'])
+    await t.test(placement, (t) => skipRelease(t, placement, launcherIn(checkout)))
+})
 
 /** @param released the launcher of that release */
-export async function skipReleases(processes: Processes, placement: string, released: string): Promise<void> {
+async function skipRelease(t: TestContext, placement: string, released: string): Promise<void> {
+  const processes = await Processes.create()
+  t.after(() => processes.close())
   const firstPort = await freePorts(3)
   const nodes: Started[] = []
   let said = ''
   const start = async (at: number, launcher: string): Promise<Started> => {
     const others = nodes.flatMap(({ addresses }, other) => (other === at ? [] : addresses))
-    nodes[at] = await processes.start(`${placement}-outdated-${at}`, others, ['--placement', placement], {
+    nodes[at] = await processes.start(`n${at}`, others, ['--placement', placement], {
       listen: `/ip4/127.0.0.1/tcp/${firstPort + at}`,
       launcher,
       onError: (text) => {
@@ -44,11 +57,10 @@ export async function skipReleases(processes: Processes, placement: string, rele
   await stopAll()
   for (const at of [0, 1, 2]) await start(at, LAUNCHER)
   await acquainted(nodes)
-  assert.equal(await put(nodes[0]!, 'date', DATE), 200)
+  assert.equal(await put(nodes[0]!, 'after', 'kept'), 200)
   for (const node of nodes) {
-    for (const key of ['before', 'meanwhile'])
+    for (const key of ['before', 'meanwhile', 'after'])
       assert.deepEqual(await get(node, key), { status: 200, value: 'kept' })
     assert.doesNotMatch((await processes.run('health', '--node', node.http)).out, ADVICE)
   }
-  await stopAll()
 }

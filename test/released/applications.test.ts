@@ -1,15 +1,22 @@
-// Three machines of the archive and of the topics store data with an earlier version. The current one then has to serve it from the same
-// folders, with the same command lines.
+// Three machines of the archive and of the topics store data with a release. Today's `halley serve` then has
+// to serve it from the same folders.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { test } from 'node:test'
 import type { Started } from '../force/processes.ts'
+import { temporaryFolder } from '../support/folder.ts'
 import { freePorts, LAUNCHER, Programs } from '../support/program.ts'
-import { startServed } from '../support/served.ts'
-import { launcherIn, packageIn } from './checkout.ts'
-import { checkoutOf } from './released.ts'
+import { checkOut, launcherIn, PREVIOUS_RELEASE } from '../upgrade/checkout.ts'
+
+/** The only release that stored no rows, and that had a script in place of `halley serve`. */
+const WITHOUT_ROWS = 'e101958'
+
+/** The first release of each of the two formats, and the latest. */
+const RELEASES = [WITHOUT_ROWS, '687cd01b', PREVIOUS_RELEASE]
+
+/** Starts a machine at an address. Returns the flags with which other machines join it. */
+type Start = (programs: Programs, host: string, flags: readonly string[]) => Promise<readonly string[]>
 
 type Ask = (machine: number, method: string, path: string, body?: string, headers?: object) => Promise<string>
 
@@ -53,51 +60,47 @@ const APPLICATIONS: Record<string, Record<'store' | 'check', (ask: Ask) => Promi
   }
 }
 
-/** @param checkout of the earlier version @returns the applications that it has */
-export async function upgradeApplications(checkout: string): Promise<string[]> {
-  const present = Object.entries(APPLICATIONS).filter(([name]) =>
-    existsSync(join(checkout, 'examples', name))
-  )
-  const hasCommand = existsSync(join(packageIn(checkout, '@halley/cli'), 'src/commands/serve.ts'))
-  for (const [name, { store, check }] of present) {
-    const folder = mkdtempSync(join(tmpdir(), 'halley-applications-'))
-    try {
-      await withMachines(checkout, name, hasCommand, folder, store)
-      await withMachines(checkoutOf(LAUNCHER), name, hasCommand, folder, check)
-    } finally {
-      rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
-    }
-  }
-  return present.map(([name]) => name)
-}
+for (const commit of RELEASES)
+  test(`the applications of ${commit}`, async (t) => {
+    const checkout = temporaryFolder(t)
+    await checkOut(commit, checkout)
+    for (const [name, { store, check }] of Object.entries(APPLICATIONS))
+      await t.test(`${name} has all its data`, async (t) => {
+        const folder = temporaryFolder(t)
+        const released =
+          commit === WITHOUT_ROWS ? byScript(checkout, name) : byCommand(launcherIn(checkout), name)
+        await withMachines(released, folder, store)
+        await withMachines(byCommand(LAUNCHER, name), folder, check)
+      })
+  })
 
-/** @param hasCommand whether they run `halley serve`, which is bundled, and so starts at a fraction of the cost of the example's script */
-async function withMachines(
-  checkout: string,
-  application: string,
-  hasCommand: boolean,
-  folder: string,
-  act: (ask: Ask) => Promise<void>
-): Promise<void> {
-  const programs = new Programs()
-  const port = await freePorts(3)
-  const hosts = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`)
-  /** Returns the flags with which other machines join this one. */
-  const start = async (at: number, joining: readonly string[] = []): Promise<readonly string[]> => {
-    const flags = ['--data', join(folder, String(at)), ...joining]
-    const script = join(checkout, 'examples', application, 'serve.ts')
-    if (!hasCommand) return (await startServed(programs, script, hosts[at]!, ...flags)).bootstrap
-    const serve = ['serve', application, '--address', hosts[at]!, ...flags]
+function byCommand(launcher: string, application: string): Start {
+  return async (programs, host, flags) => {
     const node = ['--http', '127.0.0.1:0', '--workers', '1', '--json']
-    const program = programs.start(process.execPath, [launcherIn(checkout), ...serve, ...node], {
-      limitMs: START_MS
-    })
+    const words = [launcher, 'serve', application, '--address', host, ...flags, ...node]
+    const program = programs.start(process.execPath, words, { limitMs: START_MS })
     const { addresses } = JSON.parse(await program.says('"started"')) as Pick<Started, 'addresses'>
     return addresses.flatMap((address) => ['--bootstrap', address])
   }
+}
+
+function byScript(checkout: string, application: string): Start {
+  return async (programs, host, flags) => {
+    const words = [join(checkout, 'examples', application, 'serve.ts'), '--listen', host, ...flags]
+    const line = await programs.start(process.execPath, words, { limitMs: START_MS }).says('--bootstrap')
+    return line.slice(line.indexOf('--bootstrap')).split(' ')
+  }
+}
+
+async function withMachines(start: Start, folder: string, act: (ask: Ask) => Promise<void>): Promise<void> {
+  const programs = new Programs()
+  const port = await freePorts(3)
+  const hosts = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`)
+  const startAt = (at: number, joining: readonly string[]) =>
+    start(programs, hosts[at]!, ['--data', join(folder, String(at)), ...joining])
   try {
-    const joining = await start(0)
-    for (const at of [1, 2]) await start(at, joining)
+    const joining = await startAt(0, [])
+    for (const at of [1, 2]) await startAt(at, joining)
     await act(async (machine, method, path, body, more) => {
       const headers = { authorization: `Basic ${btoa('ann:secret')}`, ...more }
       const answer = await fetch(`http://${hosts[machine]}${path}`, { method, headers, body: body ?? null })
