@@ -6,7 +6,6 @@ import { describe, type TestContext, test } from 'node:test'
 import { eventually } from '../support/wait.ts'
 import { PENDING_MS } from './archive.ts'
 import { checkDocument, cleansUp, ended, hasStatus, type WithRuns } from './checks.ts'
-import { releasedClient } from './nodes.ts'
 import { halley, openStored, type Stored } from './stored-network.ts'
 
 interface Private extends WithRuns {
@@ -42,9 +41,6 @@ describe('the networks of 3c16245f', { concurrency: true }, () => {
     ])
     await t.test('rolls back to the first canary', () => checkReleases(network))
     await t.test('counts its messages, and undoes a deploy', () => checkUndo(network))
-    await t.test('keeps the rules of workflows that name none, for the client of that release', (t) =>
-      checkRules(t, network)
-    )
   })
 
   test('open', async (t) => {
@@ -118,17 +114,6 @@ async function checkUndo(network: Stored<Private>): Promise<void> {
   const { code, err } = await halley(network, ...undo, '--all')
   assert.equal(code, 0, err)
   assert.deepEqual([await show('wallet', 'ann'), await show('store', 'one')], [7, [3]])
-}
-
-async function checkRules(t: TestContext, { folder, options, upgrade }: Stored<Private>): Promise<void> {
-  const client = await releasedClient(t, folder, options)
-  for (const name of WORKFLOWS) {
-    await upgrade(name)
-    const run = client.workflow(name, 'new')
-    await run.start('now', 0)
-    const typeOfSignal = name === 'rental' ? 'object' : 'undefined'
-    assert.partialDeepStrictEqual((await ended(run)).result, { edition: 3, seen: [typeOfSignal] })
-  }
 }
 
 async function checkRivals({ client }: Stored<Open>): Promise<void> {

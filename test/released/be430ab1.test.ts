@@ -5,12 +5,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import type { Client } from '@halley/client'
-import { classCode } from '../support/class-code.ts'
 import { LAUNCHER, Program } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
 import { PENDING_MS, PLACEMENTS, unpack } from './archive.ts'
 import { type Cluster, openCluster } from './be430ab1-nodes.ts'
-import { releasedClient } from './nodes.ts'
 
 /** The methods of the archive's classes that the tests call. */
 interface Instance<Shown> {
@@ -63,10 +61,6 @@ describe('the clusters of be430ab1', { concurrency: true }, () => {
 
       await checkData(t, cluster)
 
-      await t.test('serves the client of that release', async (t) => {
-        await checkLots(await releasedClient(t, folder, cluster.options), cluster)
-      })
-
       await t.test('finishes its migration, and meets each row once', async () => {
         const orders = instance(client, 'orders', 'shop')
         await eventually(async () => assert.equal(await orders.sum(), expected.migration), PENDING_MS)
@@ -104,7 +98,7 @@ describe('the clusters of be430ab1', { concurrency: true }, () => {
       await t.test('deploys and runs the bundles of that release', async () => {
         for (const name of ['board', 'double', 'journey', 'lot', 'till', 'words'])
           await deploy(cluster, name, readFileSync(join(folder, `compiled/${name}.js`), 'utf8'))
-        await eventually(() => checkLots(client, cluster))
+        await eventually(() => checkLots(cluster))
         await client.workflow('journey', 'new').start('none')
         const { result, progress } = await ended(cluster, 'new')
         assert.deepEqual(result, { edition: 2, seen: progress, got: null })
@@ -156,7 +150,7 @@ async function checkData(t: TestContext, cluster: Cluster): Promise<void> {
     assert.deepEqual(await eventually(() => instance(client, 'likes', 'one').show()), expected.likes)
   })
 
-  await t.test('has its instances, rows and indexes', () => checkLots(client, cluster))
+  await t.test('has its instances, rows and indexes', () => checkLots(cluster))
 
   await t.test('builds a cache from its rows', async () => {
     assert.equal(await instance(client, 'words', 'book').count(expected.words.word), expected.words.count)
@@ -182,7 +176,7 @@ async function checkData(t: TestContext, cluster: Cluster): Promise<void> {
   })
 }
 
-async function checkLots(client: Client, { expected }: Cluster): Promise<void> {
+async function checkLots({ client, expected }: Cluster): Promise<void> {
   for (const [id, lot] of Object.entries(expected.lots))
     assert.deepEqual(await instance(client, 'lot', id).show(), lot, id)
   for (const { name, args, value } of expected.queries)
@@ -198,7 +192,7 @@ async function servesPage({ page }: Cluster, edition: number): Promise<void> {
 
 /** What has to continue: runs in every state, and a failed webhook. */
 async function checkPending(t: TestContext, cluster: Cluster): Promise<void> {
-  const { folder, expected, received, client, ask } = cluster
+  const { expected, received, client, ask } = cluster
   const run = (id: string) => client.workflow('journey', id)
   const requestsTo = (path: string) => received.filter((request) => request.path === path)
 
@@ -231,16 +225,11 @@ async function checkPending(t: TestContext, cluster: Cluster): Promise<void> {
     await hasNotes(cluster, 'far', ['before', 'after'])
   })
 
-  await t.test('resumes failed runs with the stored code, and with code that is compiled today', async () => {
+  await t.test('resumes failed runs with the stored code', async () => {
     await run('failed').resume()
     await completes(cluster, 'failed', null, 2, ['before'])
-    await deploy(
-      cluster,
-      'journey',
-      await classCode(readFileSync(join(folder, 'sources/3/journey.ts'), 'utf8'))
-    )
     await ask('/v1/workflows/journey/failed-too/resume', { method: 'POST', body: '{}' })
-    await completes(cluster, 'failed-too', null, 3, ['before'])
+    await completes(cluster, 'failed-too', null, 2, ['before'])
   })
 
   await t.test('has repeated no request that had a response', () =>

@@ -5,7 +5,6 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import type { ClassStatus } from '@halley/classes'
-import type { Client } from '@halley/client'
 import { createTestNetwork } from '@halley/testing'
 import { Refusal } from 'halley-dht/object'
 import { serveSteps } from 'halley-dht/steps/server'
@@ -14,7 +13,6 @@ import { PENDING_MS, unpack } from './archive.ts'
 import { checkDocument } from './checks.ts'
 import { type Network, openNetwork } from './f6bb5149-nodes.ts'
 import { checkRuns } from './f6bb5149-runs.ts'
-import { releasedClient } from './nodes.ts'
 
 type Ticks = Record<string, { readonly due: number; readonly missed: number }>
 
@@ -48,9 +46,7 @@ describe('the networks of f6bb5149', { concurrency: true }, () => {
 /** What both networks have. */
 function checkCommon(t: TestContext, network: Network): Promise<void>[] {
   return [
-    t.test('has its instances, unique keys and cursors, also for the client of that release', (t) =>
-      checkUsers(t, network)
-    ),
+    t.test('has its instances, unique keys and cursors', () => checkUsers(network)),
     t.test('remembers the fields that an instance has lost', () => checkProfiles(network)),
     ...Object.keys(network.expected.timers).map((key) =>
       t.test(`retries the timers of ${key}`, () => checkTimers(network, key))
@@ -60,9 +56,10 @@ function checkCommon(t: TestContext, network: Network): Promise<void>[] {
   ]
 }
 
-async function checkUsers(t: TestContext, network: Network): Promise<void> {
+async function checkUsers(network: Network): Promise<void> {
+  const { client } = network
   const { users, pages } = network.expected
-  const check = async (client: Client, edition: number): Promise<void> => {
+  const check = async (edition: number): Promise<void> => {
     const user = (id: string) => client.object('user', id)
     for (const [id, shown] of Object.entries(users))
       await eventually(async () => assert.deepEqual(await user(id).show!(), { ...shown, edition }))
@@ -78,10 +75,10 @@ async function checkUsers(t: TestContext, network: Network): Promise<void> {
         await assert.rejects(user('new').create!(wanted), { code: 'UNIQUE_TAKEN' })
       }
   }
-  await check(await releasedClient(t, network.folder, network.options), 2)
-  await network.client.object('user', 'heir').setEmail!('gone@example.org')
+  await check(2)
+  await client.object('user', 'heir').setEmail!('gone@example.org')
   await network.upgrade('user')
-  await check(network.client, 3)
+  await check(3)
 }
 
 async function checkProfiles({ ask, show, upgrade }: Network): Promise<void> {

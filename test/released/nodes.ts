@@ -7,8 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { basename, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import type { TestContext } from 'node:test'
-import { pathToFileURL } from 'node:url'
-import { type Client, type ClientOptions, createClient } from '@halley/client'
+import { createClient } from '@halley/client'
 import type { Inspection } from 'halley'
 import { Processes, type Started } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
@@ -113,24 +112,17 @@ export async function settled({ ask }: Pick<Connection, 'ask'>, key: string): Pr
   return versions
 }
 
-/** Starts a cluster of one empty node, and restores a backup or an export there. */
-export async function restoreInEmpty(t: TestContext, shiftMs: number, path: string, ...further: string[]) {
+/** Starts a cluster of one empty node. */
+export async function startEmpty(t: TestContext, shiftMs: number, further: readonly string[]) {
   const processes = await Processes.create()
   t.after(() => processes.close())
   const flags = ['--n', '1', '--r', '1', '--w', '1', '--groups', '1', ...further]
-  const node = await processes.start('empty', [], flags, { within: withShiftedClock(shiftMs) })
-  await startShifted(t, shiftMs, LAUNCHER, 'restore', path, '--no-save', '--node', node.http).succeeds()
-  return { ...connect(t, [node]), nodes: [node] }
+  return processes.start('empty', [], flags, { within: withShiftedClock(shiftMs) })
 }
 
-/** The client that the release of an unpacked archive has bundled. */
-export async function releasedClient(
-  t: TestContext,
-  folder: string,
-  options: ClientOptions
-): Promise<Client> {
-  const bundle = pathToFileURL(join(folder, 'compiled/client.mjs')).href
-  const client = ((await import(bundle)) as typeof import('@halley/client')).createClient(options)
-  t.after(() => client.close())
-  return client
+/** Restores a backup or an export in a cluster of one empty node. */
+export async function restoreInEmpty(t: TestContext, shiftMs: number, path: string, ...further: string[]) {
+  const node = await startEmpty(t, shiftMs, further)
+  await startShifted(t, shiftMs, LAUNCHER, 'restore', path, '--no-save', '--node', node.http).succeeds()
+  return { ...connect(t, [node]), nodes: [node] }
 }

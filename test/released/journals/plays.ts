@@ -42,7 +42,11 @@ export interface Recording {
   }
 }
 
-const RELEASES = ['be430ab1', 'f6bb5149', '3c16245f', 'ec452fce', 'a33835a3', 'bbe72deb']
+/** The previous release under today's rules. */
+export const LATEST = '1812450b-0.5'
+
+/** A suffix names the rules that the workflow declared. 0.7.0 and 0.8.0 recorded the same bytes as ec452fce. */
+const RECORDINGS = ['be430ab1', 'f6bb5149', '3c16245f', 'ec452fce', '1812450b', '1812450b-0.3', LATEST]
 
 export const HOUR_MS = 3_600_000
 
@@ -96,10 +100,10 @@ export async function finish(network: TestNetwork, plays: readonly Play[], time:
   )
 }
 
-/** What each release has recorded, by its commit. */
-export function recordings(): [commit: string, recording: Recording][] {
-  return RELEASES.map((commit) => {
-    const text = gunzipSync(readFileSync(join(import.meta.dirname, `${commit}.json.gz`))).toString()
-    return [commit, fromJson(JSON.parse(text)) as unknown as Recording]
-  })
+export function readRecording<Content>(name: string): Content {
+  const text = gunzipSync(readFileSync(join(import.meta.dirname, `${name}.json.gz`))).toString()
+  return fromJson(JSON.parse(text)) as Content
 }
+
+export const recordings = (): [name: string, recording: Recording][] =>
+  RECORDINGS.map((name) => [name, readRecording(name)])

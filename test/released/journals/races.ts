@@ -2,7 +2,7 @@
 // Signals and cancellations come at whole hours and timers are due in between, so the result does not depend on the latency of a step.
 // What does depend on it is only logged.
 //
-// Recorded journals must replay with this file, so add scenes, but change none.
+// The journals of the previous release must replay with this file, so add scenes, but change none.
 import { comet } from '@halley/aso'
 
 interface Ledger {
@@ -111,7 +111,7 @@ export default async function races(scene: Scene) {
     note(codeOf(error))
   } finally {
     // A cancelled run has no result, so the ledger gets it too.
-    await ledger().add(seen.join())
+    await comet.cleanup(() => ledger().add(seen.join()))
   }
   return seen
 }

@@ -1,14 +1,10 @@
-// node test/released/journals/record-streams.ts CHECKOUT COMMIT: lets a release run streams.ts, as record.ts does with races.ts, and saves
-// what streams.test.ts needs as COMMIT-streams.json.gz.
-import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { gzipSync } from 'node:zlib'
-import { toJson, type Value } from '@halley/model'
+// Lets a release run streams.ts, as record.ts does with races.ts, and saves what streams.test.ts needs.
+//
+//   node test/released/journals/record-streams.ts CHECKOUT COMMIT [RULES]
 import type { TestNode } from '@halley/testing'
 import type { ExportedObject, JournalEntry } from 'halley'
 import { NETWORK } from './plays.ts'
+import { classCode, released, save, sourceOf } from './recorder.ts'
 
 export interface StreamsRecording {
   /** streams.ts, as the release has compiled it. */
@@ -21,17 +17,11 @@ export interface StreamsRecording {
   readonly time: number
 }
 
-const [checkout, commit] = process.argv.slice(2)
-assert.ok(checkout && commit, 'usage: record-streams.ts CHECKOUT COMMIT')
-const released = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(checkout, path)).href)
 const { createTestNetwork } = await released<typeof import('@halley/testing')>('dist/testing.js')
-const { classCode } = await released<typeof import('../../support/class-code.ts')>(
-  'test/support/class-code.ts'
-)
 
 await using network = await createTestNetwork(NETWORK)
 const [{ classes, workflow, ordered }] = network.nodes as [TestNode]
-const code = await classCode(readFileSync(join(import.meta.dirname, 'streams.ts'), 'utf8'))
+const code = await classCode(sourceOf('streams.ts'))
 await classes.deploy('streams', { code })
 for (const id of ['ended', 'waiting', 'failed']) await workflow('streams', id).start()
 await network.advance(1_000)
@@ -53,5 +43,4 @@ const recording: StreamsRecording = {
   objects,
   time: network.time
 }
-const text = JSON.stringify(toJson(recording as unknown as Value))
-writeFileSync(join(import.meta.dirname, `${commit}-streams.json.gz`), gzipSync(text, { level: 9 }))
+save('-streams', recording)

@@ -1,26 +1,19 @@
-// node test/released/journals/record.ts CHECKOUT COMMIT: lets a release run races.ts in its own test network, and saves the journals and an
-// export as COMMIT.json.gz. CHECKOUT is an installed checkout of that commit.
+// Lets a release run races.ts in its own test network, and saves the journals and an export.
+//
+//   node test/released/journals/record.ts CHECKOUT COMMIT [RULES]
+//
+// CHECKOUT is an installed checkout of that commit. RULES is what the workflow exports as `rules`.
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { gzipSync } from 'node:zlib'
-import { toJson, type Value } from '@halley/model'
 import type { TestNode } from '@halley/testing'
 import type { ExportedObject, ExportedSend } from 'halley'
 import { act, finish, HOUR_MS, NETWORK, type Play, type Recording, SIGNALS, unlessEnded } from './plays.ts'
 import type { Scene } from './races.ts'
+import { classCode, released, save, sourceOf } from './recorder.ts'
 
-const [checkout, commit] = process.argv.slice(2)
-assert.ok(checkout && commit, 'usage: record.ts CHECKOUT COMMIT')
-const released = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(checkout, path)).href)
 const { createTestNetwork } = await released<typeof import('@halley/testing')>('dist/testing.js')
 const { createSandbox } = await released<typeof import('@halley/sandbox')>('dist/sandbox.js')
 const { replayJournal, TRIAL_SANDBOX } = await released<typeof import('@halley/testing/trial')>(
   'node_modules/@halley/testing/src/trial/index.ts'
-)
-const { classCode } = await released<typeof import('../../support/class-code.ts')>(
-  'test/support/class-code.ts'
 )
 
 const LEDGER = `import { Refusal } from 'halley-dht/object'
@@ -45,7 +38,7 @@ const plays = (Object.keys(SIGNALS) as Scene[]).flatMap((scene) =>
 
 await using network = await createTestNetwork(NETWORK)
 const [node] = network.nodes as [TestNode]
-const code = await classCode(readFileSync(join(import.meta.dirname, 'races.ts'), 'utf8'))
+const code = await classCode(sourceOf('races.ts'))
 await node.classes.deploy('ledger', { code: await classCode(LEDGER) })
 await node.classes.deploy('races', { code })
 
@@ -87,5 +80,4 @@ await sandbox.close()
 
 const stopped = plays.map((play, at) => ({ ...play, ending: endings[at]! }))
 const recording: Recording = { code, runs, stop: { time, objects, sends, plays: stopped } }
-const text = JSON.stringify(toJson(recording as unknown as Value))
-writeFileSync(join(import.meta.dirname, `${commit}.json.gz`), gzipSync(text, { level: 9 }))
+save('', recording)

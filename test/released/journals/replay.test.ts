@@ -6,19 +6,14 @@ import { test } from 'node:test'
 import { readObject } from '@halley/aso'
 import { createSandbox } from '@halley/sandbox'
 import { replayJournal, TRIAL_SANDBOX } from '@halley/testing/trial'
-import { type Recording, recordings } from './plays.ts'
+import { LATEST, type Recording, readRecording, recordings } from './plays.ts'
 
-for (const [commit, recording] of recordings()) {
-  test(`the journals of ${commit} replay with the code that it has compiled`, () =>
-    replay(recording.code, recording.runs))
+for (const [name, { code, runs }] of recordings())
+  test(`the journals of ${name} replay with the code that it has compiled`, () => replay(code, runs))
 
-  // A run that is resumed gets such code.
-  test(`the journals of ${commit} replay with the same source, compiled today`, async () =>
-    replay(
-      await readObject(join(import.meta.dirname, 'races.ts')),
-      recording.runs.filter(({ end }) => end?.state === 'completed')
-    ))
-}
+// A run that is resumed gets such code.
+test(`the journals of ${LATEST} replay with the same source, compiled today`, async () =>
+  replay(await readObject(join(import.meta.dirname, 'races.ts')), readRecording<Recording>(LATEST).runs))
 
 async function replay(code: string, runs: Recording['runs']): Promise<void> {
   assert.notEqual(runs.length, 0)

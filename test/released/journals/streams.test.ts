@@ -1,30 +1,25 @@
-// A run keeps the rules under which it has begun, and so its streams. Release 0.3.0 has recorded runs of streams.ts, whose races have other
-// winners under today's rules. Release 0.4.0 has recorded them under today's.
+// A run keeps the rules under which it has begun, and so its streams. The races of streams.ts have other
+// winners under the 0.3 rules than under later ones.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { gunzipSync } from 'node:zlib'
-import { fromJson, RULES } from '@halley/model'
+import { RULES } from '@halley/model'
 import { createSandbox } from '@halley/sandbox'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { replayJournal, TRIAL_SANDBOX } from '@halley/testing/trial'
 import type { JournalEntry } from 'halley'
 import { classCode } from '../../support/class-code.ts'
-import { NETWORK } from './plays.ts'
+import { NETWORK, readRecording } from './plays.ts'
 import type { StreamsRecording } from './record-streams.ts'
 
-const read = (name: string) => readFileSync(join(import.meta.dirname, name))
-const recordingOf = (commit: string) =>
-  fromJson(
-    JSON.parse(gunzipSync(read(`${commit}-streams.json.gz`)).toString())
-  ) as unknown as StreamsRecording
+const recordingOf = (name: string) => readRecording<StreamsRecording>(`${name}-streams`)
+const fixed = (code: string) => code.replace('IS_FIXED=false', 'IS_FIXED=true')
+
 const released = recordingOf('be430ab1')
-const SOURCE = read('streams.ts').toString()
-const TODAY = await classCode(SOURCE)
-const FIXED = await classCode(SOURCE.replace('boolean = false', 'boolean = true'))
-/** Without this line, a file keeps the rules of the version that it replaces. */
-const NAMED = await classCode(`${SOURCE}\nexport const rules = '0.4'`)
+/** The bundles of 0.9.0, the last release that compiled for these rules. */
+const [UNDER_0_3, UNDER_0_4] = [recordingOf('1812450b-0.3').code, recordingOf('1812450b-0.4').code]
+const TODAY = await classCode(readFileSync(join(import.meta.dirname, 'streams.ts'), 'utf8'))
 
 const STANDARD_ORDER = 'read written doubled aborted piped, code 20'
 const STANDARD = [STANDARD_ORDER, STANDARD_ORDER]
@@ -62,32 +57,40 @@ async function replayed(code: string, entries: readonly JournalEntry[]): Promise
 }
 
 test('a journal of 0.3.0 replays under its own rules, whichever release has compiled the code', async () => {
-  for (const code of [released.code, TODAY])
+  for (const code of [released.code, UNDER_0_4])
     assert.deepEqual(await replayed(code, released.entries), released.result)
   const relabelled = released.entries.map((entry) => ({ ...entry, rules: RULES.standards }))
-  assert.match(String(await replayed(TODAY, relabelled)), /does not repeat its journal/)
+  assert.match(String(await replayed(UNDER_0_4, relabelled)), /does not repeat its journal/)
 })
 
-test('runs of 0.3.0 keep their streams after a deploy and a resume, and a new run gets the standard ones', async (t) => {
-  const { deploy, run, finish } = await restored(t)
-  await deploy(FIXED)
-  assert.deepEqual(await finish('waiting'), released.result)
-  await run('failed').resume()
-  assert.deepEqual(await run('failed').result(), released.result)
-  await deploy(NAMED)
-  await run('new').start()
-  assert.deepEqual(await finish('new'), STANDARD)
-  for (const code of [TODAY, released.code])
-    assert.deepEqual(await replayed(code, await run('new').journal()), STANDARD)
-})
+for (const name of ['be430ab1', '1812450b-0.3'])
+  test(`runs of ${name} keep their streams after a deploy and a resume, unlike a new run`, async (t) => {
+    const { deploy, run, finish } = await restored(t, recordingOf(name))
+    await deploy(fixed(UNDER_0_3))
+    assert.deepEqual(await finish('waiting'), released.result)
+    await run('failed').resume()
+    assert.deepEqual(await run('failed').result(), released.result)
+    await deploy(UNDER_0_4)
+    await run('new').start()
+    assert.deepEqual(await finish('new'), STANDARD)
+    for (const code of [UNDER_0_4, released.code])
+      assert.deepEqual(await replayed(code, await run('new').journal()), STANDARD)
+  })
 
-for (const commit of ['f6bb5149', '3c16245f', 'ec452fce', 'a33835a3', 'bbe72deb'])
-  test(`runs of ${commit} replay, continue and resume with the standard streams`, async (t) => {
-    const recording = recordingOf(commit)
-    for (const code of [recording.code, TODAY])
+// 0.7.0 and 0.8.0 recorded the same bytes as ec452fce.
+for (const [name, later] of Object.entries({
+  f6bb5149: UNDER_0_4,
+  '3c16245f': UNDER_0_4,
+  ec452fce: UNDER_0_4,
+  '1812450b-0.4': UNDER_0_4,
+  '1812450b-0.5': TODAY
+}))
+  test(`runs of ${name} replay, continue and resume with the standard streams`, async (t) => {
+    const recording = recordingOf(name)
+    for (const code of [recording.code, later])
       assert.deepEqual(await replayed(code, recording.entries), STANDARD)
     const { deploy, run, finish } = await restored(t, recording)
-    await deploy(FIXED)
+    await deploy(fixed(later))
     assert.deepEqual(await finish('waiting'), STANDARD)
     await run('failed').resume()
     assert.deepEqual(await run('failed').result(), STANDARD)
@@ -98,29 +101,29 @@ test('a workflow that 0.5.0 has deployed lists its failed cleanups after the nex
   const list = () => classes.runs('streams', { state: 'cleanup-failed' })
   assert.equal(await classes.countFailedCleanups('streams'), undefined)
   await assert.rejects(list(), /deploy it again/)
-  await deploy(TODAY)
+  await deploy(UNDER_0_4)
   assert.deepEqual([await classes.countFailedCleanups('streams'), (await list()).runs], [0, []])
 })
 
 test('each round of a run has the rules of the code that it restarts with', async (t) => {
   const { deploy, run, send, finish } = await restored(t)
-  await deploy(NAMED)
+  await deploy(UNDER_0_4)
   await run('new').start()
   await send('waiting', 'restart')
   await deploy(released.code)
   await send('new', 'restart')
   for (const [id, result] of Object.entries({ waiting: STANDARD, new: released.result })) {
     assert.deepEqual(await finish(id), result, id)
-    assert.deepEqual(await replayed(TODAY, await run(id).journal()), result, id)
+    assert.deepEqual(await replayed(UNDER_0_4, await run(id).journal()), result, id)
   }
 })
 
 test('a run keeps the standard streams if it is resumed with a bundle of 0.3.0', async (t) => {
   const { deploy, run, send } = await restored(t)
-  await deploy(NAMED)
+  await deploy(UNDER_0_4)
   await run('new').start()
   await send('new', 'fail')
-  await deploy(released.code.replace('IS_FIXED=false', 'IS_FIXED=true'))
+  await deploy(fixed(released.code))
   await run('new').resume()
   assert.deepEqual(await run('new').result(), STANDARD)
 })

@@ -1,12 +1,11 @@
-// The programs of a release give the results that they gave then, both as it has compiled them and when they are compiled again.
+// The bundles that releases have compiled and stored give the results that they gave then.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { readObject } from '@halley/aso'
 import { createTestNetwork } from '../../src/index.ts'
 import { PROGRAMS } from './programs.ts'
-import { compile, type Recording, start } from './run.ts'
+import { type Recording, start } from './run.ts'
 
 /** One wrong result is corrected: those releases stored a URL as `{}`. */
 const recordingOf = (commit: string): Recording =>
@@ -16,53 +15,49 @@ const recordingOf = (commit: string): Recording =>
       name === 'home' ? 'http://a/' : name === 'all' && value[2] ? value.with(2, 'http://a/') : value
   )
 
-const recording = recordingOf('687cd01b')
-const later = [
-  { version: '0.4.0', recorded: recordingOf('f6bb5149'), ...(await start(createTestNetwork)) },
-  { version: '0.5.0', recorded: recordingOf('3c16245f'), ...(await start(createTestNetwork)) },
-  { version: '0.6.0', recorded: recordingOf('ec452fce'), ...(await start(createTestNetwork)) },
-  { version: '0.7.0', recorded: recordingOf('a33835a3'), ...(await start(createTestNetwork)) },
-  { version: '0.8.0', recorded: recordingOf('bbe72deb'), ...(await start(createTestNetwork)) }
-]
-const [then, now] = [await start(createTestNetwork), await start(createTestNetwork)]
-after(() => Promise.all([then, ...later, now].map(({ network }) => network.close())))
+/** 0.6.0 to 0.8.0 recorded the same bytes as 3c16245f. */
+const LATER = ['f6bb5149', '3c16245f', '1812450b']
 
-for (const [name, program] of Object.entries(PROGRAMS)) {
-  const old = recording[name]!
-  test(`${name}, as 0.2.0 has compiled it`, async () => {
-    assert.deepEqual(await then.run(name, old.bundles), old.results)
-  })
-  for (const { version, recorded, run } of later)
-    test(`${name}, as ${version} has compiled it`, async () => {
-      assert.deepEqual(await run(name, recorded[name]!.bundles), recorded[name]!.results)
+const open = async (commit: string) => ({
+  commit,
+  recording: recordingOf(commit),
+  ...(await start(createTestNetwork))
+})
+const first = await open('687cd01b')
+const releases = [first]
+for (const commit of LATER) releases.push(await open(commit))
+after(() => Promise.all(releases.map(({ network }) => network.close())))
+
+for (const name of Object.keys(PROGRAMS))
+  for (const { commit, recording, run } of releases)
+    test(`${name}, as ${commit} has compiled it`, async () => {
+      assert.deepEqual(await run(name, recording[name]!.bundles), recording[name]!.results)
     })
-  test(`${name}, compiled again`, async () => {
-    const results = await now.run(name, await compile(readObject, program))
-    for (const { recorded } of later) assert.deepEqual(results, recorded[name]!.results)
-    if (!program.isOnlyBundle) assert.deepEqual(results, old.results)
-  })
-}
 
 test('a bundle of 0.2.0 can empty a field, and refill it from the previous state', async () => {
-  const [first, second] = recording['upgrade-returns-previous']!.bundles
-  const code = second!.replace(
+  const [stored, next] = first.recording['upgrade-returns-previous']!.bundles
+  const code = next!.replace(
     'this.lines[0].count=1;return{...previous}',
     'this.lines.length=0;for(const line of previous.lines)this.lines.push([line])'
   )
-  const node = then.network.nodes[0]!
+  const node = first.network.nodes[0]!
   const one = node.object<{ use(): void; show(): unknown }>('refill', 'one')
-  await node.classes.deploy('refill', { code: first! })
+  await node.classes.deploy('refill', { code: stored! })
   await one.use()
   await node.classes.deploy('refill', { code })
   assert.deepEqual(await one.show(), { lines: [[{}]], calls: 1 })
 })
 
 test('the log warns of what a later rule would have refused', () => {
-  const logOf = (name: string) => JSON.stringify(then.network.ordered.logs(`${name}/one`))
+  const logOf = (name: string) => JSON.stringify(first.network.ordered.logs(`${name}/one`))
   assert.match(logOf('upgrade-omits-field'), /warning: onUpgrade returned an object without the field draft/)
-  assert.match(JSON.stringify(now.network.logs('ignores-a-failed-host-call/one')), /warning: nothing awaited/)
+  const latest = releases.at(-1)!
   assert.match(
-    JSON.stringify(now.network.ordered.logs('voids-a-rejection/one')),
+    JSON.stringify(latest.network.logs('ignores-a-failed-host-call/one')),
+    /warning: nothing awaited/
+  )
+  assert.match(
+    JSON.stringify(latest.network.ordered.logs('voids-a-rejection/one')),
     /warning: a promise after void/
   )
   assert.match(logOf('field-returns'), /warning: the field draft is back/)

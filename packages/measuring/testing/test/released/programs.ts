@@ -6,8 +6,6 @@ export interface Program {
   /** Made after each deploy: a method and its arguments, or the payload of a get for an object without a class. */
   readonly calls: readonly (readonly [string, ...unknown[]])[]
   readonly files?: Readonly<Record<string, string>>
-  /** Today's compiler gives the source another meaning than that of 0.2.0, and warns of that when it replaces the earlier bundle. */
-  readonly isOnlyBundle?: true
 }
 
 const classOf = (members: string, before = '') =>
@@ -60,8 +58,7 @@ export const PROGRAMS: Record<string, Program> = {
       'lines = [{}]; calls = 0; use() { this.calls++ }',
       'lines = []; use() {} onUpgrade(previous) { this.lines[0].count = 1; return { ...previous } }'
     ),
-    calls: [['use'], ['edition'], ['show']],
-    isOnlyBundle: true
+    calls: [['use'], ['edition'], ['show']]
   },
   'upgrade-returns-frozen': {
     versions: editions(
@@ -159,8 +156,7 @@ export const PROGRAMS: Record<string, Program> = {
     versions: [
       classOf(`n = 0; async #audit() { throw new Error('no') } add() { this.#audit(); return ++this.n }`)
     ],
-    calls: [['add'], ['show']],
-    isOnlyBundle: true
+    calls: [['add'], ['show']]
   },
   'voids-a-rejection': {
     versions: [
@@ -194,8 +190,7 @@ export const PROGRAMS: Record<string, Program> = {
         pass() { comet.send('takes-undefined-as-null/one').take(undefined, 1) }
         either(a: string | null, b: number) { return [a, b] }`)
     ],
-    calls: [['keep', undefined, 1, undefined], ['either', undefined, 1], ['pass'], ['show']],
-    isOnlyBundle: true
+    calls: [['keep', undefined, 1, undefined], ['either', undefined, 1], ['pass'], ['show']]
   },
   'later-names-as-members': {
     versions: [
