@@ -2,11 +2,11 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LAUNCHER } from '../runner/graph.ts'
 import { type Job, jobOfFiles, runJob } from '../runner/job.ts'
 import { type Failure, LOADING } from '../runner/news.ts'
 import { processOf } from '../runner/tiers.ts'
 import type { Copy } from './copy.ts'
+import { LAUNCHER } from './graph.ts'
 import { type Mutant, withMutant } from './mutants.ts'
 import type { Entry } from './probe.ts'
 

@@ -17,10 +17,6 @@ export type Tier = (typeof TIERS)[number]
 
 export interface Job {
   readonly name: string
-  /** Set if it runs as a part of a tier. */
-  readonly tier?: Tier
-  /** The files that a step needs besides those that its program imports or names (affected.ts). */
-  readonly needs?: RegExp
   /** The program and its arguments. `node` is the Node of the runner. */
   readonly command: readonly string[]
   /** Variables besides those of the runner. */

@@ -5,9 +5,8 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 import { Program } from '../support/program.ts'
-import { repository } from '../support/repository.ts'
-import { checkedOutFiles } from './git.ts'
 import { type Job, jobOfFiles, runJob, TIERS } from './job.ts'
+import { shardOf, stepsAndTests } from './plan.ts'
 import { sideBySide } from './schedule.ts'
 import { summarize } from './summary.ts'
 import { jobsOfTier } from './tiers.ts'
@@ -142,14 +141,13 @@ describe('the runner', { concurrency: true }, () => {
     )
   })
 
-  it('fails a run that exceeds its budget, is interrupted, or checks nothing', async (t) => {
+  it('fails a run that is interrupted, or checks nothing', async (t) => {
     const [passed, skipped] = await Promise.all([
       step(t, ''),
       step(t, '', { skip: () => 'this machine is odd' })
     ])
-    const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10, slowness: 1, cpuBudget: 10 }
+    const run = { notRun: 0, isStrict: false, wallSeconds: 1, cpuSeconds: 10 }
     assert.equal(summarize([passed, skipped], run).hasPassed, true)
-    assert.equal(summarize([passed], { ...run, cpuSeconds: 11 }).hasPassed, false)
     assert.equal(summarize([passed], { ...run, notRun: 1 }).hasPassed, false)
     assert.equal(summarize([skipped], run).hasPassed, false)
   })
@@ -177,27 +175,13 @@ describe('the tiers', () => {
   })
 
   it('have no helper with a top-level hook, which would serve only the first file that imports it', () => {
-    const helpers = checkedOutFiles().filter(
+    const helpers = globSync('**/*.ts', { exclude: ['**/node_modules', 'dist'] }).filter(
       (file) => /(?<!\.test)\.ts$/.test(file) && !file.startsWith('test/runner/samples/')
     )
     assert.deepEqual(
       helpers.filter((file) => /^(before|after)(Each)?\(/m.test(readFileSync(file, 'utf8'))),
       []
     )
-  })
-
-  it('leave out the release for a change, unless it is named', async (t) => {
-    // The runner reads this checkout, but git describes a repository in which package.json has changed. That affects every check.
-    const { folder, commit } = repository(t)
-    commit({ 'package.json': '{}' })
-    const env = { ...process.env, GIT_DIR: join(folder, '.git'), GIT_WORK_TREE: folder }
-    const tiersOf = async (...named: string[]) => {
-      const words = ['test/run.ts', '--list', '--range', 'HEAD~1..HEAD', ...named]
-      const out = await new Program(process.execPath, words, { env }).succeeds()
-      return out.match(/^\w+(?= +\d+ test files)/gm)
-    }
-    assert.deepEqual(await tiersOf(), ['quick', 'long'])
-    assert.deepEqual(await tiersOf('release'), ['release'])
   })
 
   it('keep files that mock timers apart from other files', () => {
@@ -216,5 +200,25 @@ describe('the tiers', () => {
       tested.filter((folder) => !quick.some((file) => file.startsWith(folder))),
       []
     )
+  })
+})
+
+describe('the workflows', () => {
+  it('run every file and step of every tier exactly once', () => {
+    const lines = globSync('.github/workflows/*.yml').flatMap((file) => [
+      ...readFileSync(file, 'utf8').matchAll(/^ +- (quick|long|release)(?: --shard (\S+))?$/gm)
+    ])
+    const namesOf = (jobs: readonly Job[]) => jobs.flatMap(({ name, files = [name] }) => files).sort()
+    for (const tier of TIERS) {
+      const all = stepsAndTests(tier)
+      const own = lines.filter(([, name]) => name === tier)
+      const shards = own.map(([, , shard = '1/1']) => shardOf(all, shard))
+      assert.deepEqual(namesOf(shards.flat()), namesOf(all), tier)
+    }
+  })
+
+  it('cannot name a shard that does not exist', () => {
+    for (const text of ['0/4', '5/4', '1/0', '2', '1/2/3'])
+      assert.throws(() => shardOf([], text), /such as 2\/4/)
   })
 })

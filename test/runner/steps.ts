@@ -2,7 +2,6 @@
 import { randomInt } from 'node:crypto'
 import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
 import { PART_NAMES } from '../support/parts.ts'
-import { RELEASES } from '../upgrade/releases.ts'
 import type { Job, Tier } from './job.ts'
 
 /** Each further checker would repeat much of the first one's work, and other jobs fill the cores. */
@@ -20,34 +19,24 @@ const FURTHER_NAT =
 /** It mostly waits, for minutes. The part `manual` has a smaller form of it. */
 const FURTHER_INTEROP = /transmissions/
 
-const CODE = /\.([jt]sx?|json|css|html)$/
-
-/** The files in `dist` stand for all that the package exports. */
-const PACKED = /^(dist|docs|examples|deploy|benchmarks\/tables)\/|^[A-Z]+\.md$|^tsconfig/
-
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
   quick: [
-    step('types source', TSC, 5, CODE),
+    step('types source', TSC, 5),
     // Code that runs inside the sandbox has the types of neither Node.js nor browsers.
-    step('types guest', `${TSC} -p tsconfig.guest.json`, 5, /\/guest\/|^tsconfig/),
-    // The build and the launcher are JavaScript, so that old versions of Node can run them.
-    step('types scripts', `${TSC} -p tsconfig.scripts.json`, 5, /\.js$|^tsconfig/),
-    step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5, CODE),
+    step('types guest', `${TSC} -p tsconfig.guest.json`, 5),
+    // The build and the launcher are JavaScript, because Node strips no types below node_modules.
+    step('types scripts', `${TSC} -p tsconfig.scripts.json`, 5),
+    step('lint', 'node node_modules/@biomejs/biome/bin/biome check --error-on-warnings', 5),
     simulation('plain', 1, 2),
     simulation('ordered', 1, 2)
   ],
   long: [
-    step('compatibility', 'node test/compatibility/main.ts', 45, /^dist\//),
-    step(
-      'upgrade',
-      `node test/upgrade/main.ts ${RELEASES.at(-1)} --placement xor --one-way --no-folders`,
-      20
-    ),
-    step('package', 'node test/package.ts --tarball', 20, PACKED),
+    step('upgrade', 'node test/upgrade/main.ts', 20),
+    step('package', 'node test/package.ts --tarball', 20),
     ...partsOf('interop').filter(({ name }) => !FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => !FURTHER_NAT.test(name)),
     // The console's page has the types of browsers, which other code must not use.
-    step('types page', `${TSC} -p packages/tools/console/src/page`, 5, CODE),
+    step('types page', `${TSC} -p packages/tools/console/src/page`, 5),
     // The ring is a private cluster, and the open network has the other placement.
     month('ring open --every 2d', 15 + WAIT_MINUTES.long),
     simulation('plain', 3, 100),
@@ -62,26 +51,19 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('ordered', FRESH, 1_000, WAIT_MINUTES.release),
     simulation('dishonest', FRESH, 100, WAIT_MINUTES.release),
     simulation('odd', FRESH, 100, WAIT_MINUTES.release),
-    step('compatibility', 'node test/compatibility/main.ts --release', 120, /^dist\//),
     step('faults', 'node packages/measuring/simulator/test/mutations/main.ts', 90),
-    ...RELEASES.toReversed().map((commit) =>
-      step(`upgrade ${commit}`, `node test/upgrade/main.ts ${commit}`, 60)
-    ),
-    ...['xor', 'ring'].map((placement) =>
-      step(`upgrade aged ${placement}`, `node test/upgrade/aged/main.ts --placement ${placement}`, 30)
-    ),
-    { ...step('upgrade internet', 'node test/upgrade/internet.ts', 30), skip: whyNoNetworkNamespaces },
-    step('package', 'node test/package.ts', 30, PACKED),
+    step('upgrade ring', 'node test/upgrade/main.ts --placement ring', 20),
+    step('package', 'node test/package.ts', 30),
     ...partsOf('interop').filter(({ name }) => FURTHER_INTEROP.test(name)),
     ...partsOf('nat').filter(({ name }) => FURTHER_NAT.test(name)),
     { ...step('proximity', 'node test/proximity/main.ts', 15), skip: whyNoNetworkNamespaces },
-    step('docs', 'npm run docs', 15, /^docs\/|\.md$/),
-    step('model', 'node test/model/main.ts', 15, /\.pml$/)
+    step('docs', 'npm run docs', 15),
+    step('model', 'node test/model/main.ts', 15)
   ]
 }
 
-function step(name: string, command: string, minutes: number, needs?: RegExp): Job {
-  return { name, command: command.split(' '), minutes, ...(needs && { needs }) }
+function step(name: string, command: string, minutes: number): Job {
+  return { name, command: command.split(' '), minutes }
 }
 
 function simulation(

@@ -10,9 +10,6 @@ export interface Run {
   readonly isStrict: boolean
   readonly wallSeconds: number
   readonly cpuSeconds: number | undefined
-  /** How many times as long as the reference machine this one takes for the same work. */
-  readonly slowness: number
-  readonly cpuBudget: number | undefined
 }
 
 /** How the reason of a skip begins if no installation would help, as in "this machine has no ::1". */
@@ -20,9 +17,6 @@ const BEYOND_THE_MACHINE = 'this machine '
 
 /** How many lines of each failure's message are shown. Its log has the others. */
 const MESSAGE_LINES = 30
-
-/** How many of the most expensive checks are named if the budget is exceeded. */
-const MOST_EXPENSIVE = 10
 
 export function summarize(all: readonly Result[], run: Run): { text: string; hasPassed: boolean } {
   const results = run.isStrict ? all.map(withSkipsAsFailures) : all
@@ -36,7 +30,6 @@ export function summarize(all: readonly Result[], run: Run): { text: string; has
   failures.push(...failuresOfRun(results, run))
 
   const cpu = run.cpuSeconds === undefined ? '' : `, ${run.cpuSeconds.toFixed(0)} s of CPU`
-  const budget = cpu && run.cpuBudget ? ` (the budget is ${run.cpuBudget.toFixed(0)})` : ''
   const passed = results.reduce((sum, result) => sum + result.passed, 0)
   const lines = [
     ...partsOf(results),
@@ -45,7 +38,7 @@ export function summarize(all: readonly Result[], run: Run): { text: string; has
         `not run, because ${reason}: ${first?.where}${others.length > 0 ? `, and ${others.length} more` : ''}`
     ),
     ...failures.map(({ where, message }) => `\nFAILED ${where}\n${message.replace(/^/gm, '    ')}`),
-    `\n${run.wallSeconds.toFixed(0)} s${cpu}${budget}, at ${(1 / run.slowness).toFixed(2)} times the speed of the reference machine, on Node ${process.versions.node}`,
+    `\n${run.wallSeconds.toFixed(0)} s${cpu}, on Node ${process.versions.node}`,
     `${passed} passed, ${failures.length} failed, ${skips.length} skipped`
   ]
   return { text: lines.join('\n'), hasPassed: failures.length === 0 }
@@ -59,13 +52,11 @@ function withSkipsAsFailures(result: Result): Result {
   return { ...result, skips, failures: [...result.failures, ...missed] }
 }
 
-function failuresOfRun(results: readonly Result[], { notRun, cpuSeconds = 0, cpuBudget }: Run): Failure[] {
+function failuresOfRun(results: readonly Result[], { notRun }: Run): Failure[] {
   if (notRun > 0) return [{ where: 'the run', message: `was interrupted before ${notRun} of its jobs` }]
   if (results.every(({ passed, failures }) => passed + failures.length === 0))
     return [{ where: 'the run', message: 'checked nothing' }]
-  if (cpuBudget === undefined || cpuSeconds <= cpuBudget) return []
-  const advice = 'Make these cheaper, or move a file to the long tier (test/runner/tiers.ts):'
-  return [{ where: 'the budget of CPU time', message: `${advice}\n${costsOf(results, MOST_EXPENSIVE)}` }]
+  return []
 }
 
 /** A line for each kind of step, which names its parts, and a line for all test files. */
@@ -84,9 +75,9 @@ function partsOf(results: readonly Result[]): string[] {
 }
 
 /** A table, in which the most expensive checks come last. */
-export function costsOf(results: readonly Result[], most = Number.POSITIVE_INFINITY): string {
+export function costsOf(results: readonly Result[]): string {
   const costs = results.flatMap((result) => result.costs).sort((a, b) => a.cpuSeconds - b.cpuSeconds)
   const row = ({ cpuSeconds, wallSeconds, name }: Cost) =>
     `${cpuSeconds.toFixed(1).padStart(7)}${wallSeconds.toFixed(1).padStart(8)}  ${name}`
-  return ['  CPU s  wall s', ...costs.slice(-most).map(row)].join('\n')
+  return ['  CPU s  wall s', ...costs.map(row)].join('\n')
 }

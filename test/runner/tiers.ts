@@ -124,14 +124,14 @@ const ALONE: readonly string[] = [
 /** The most files of a job. Long files take longer, and a job that outlasts the others leaves a core idle. */
 const JOB_FILES = { quick: 200, long: 30 }
 
-export function jobsOfTier(tier: Tier, isWanted = (_file: string) => true): Job[] {
+export function jobsOfTier(tier: Tier): Job[] {
   const [smoke, slow, slowest] = [find(SMOKE), find(SLOW), find(SLOWEST)]
   const tierOf = (file: string): Tier => {
     if (smoke.has(file)) return 'quick'
     if (slowest.has(file)) return 'release'
     return slow.has(file) || uses(REAL, file) ? 'long' : 'quick'
   }
-  const all = [...find([ALL])].filter(isWanted).sort()
+  const all = [...find([ALL])].sort()
   const own = all.filter((file) => tierOf(file) === tier)
   if (tier !== 'release') return inProcesses(own, tier).map((files) => jobOfFiles(files, 'untagged'))
   const tagged = all.filter((file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8')))
