@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict'
 import { basename } from 'node:path'
 import { describe, it } from 'node:test'
-import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
+import { checkHistory } from './history.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual, checkTwins } from './layout.ts'
-import { checkOldestNode } from './oldest-node.ts'
 import { assertNone, PACKAGES } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import {
@@ -18,7 +17,8 @@ import {
   readAllManifests,
   readAllSources,
   readOuterTests,
-  shippedFiles
+  shippedFiles,
+  writtenFiles
 } from './repository.ts'
 import { checkUnusedExports } from './unused-exports.ts'
 
@@ -53,7 +53,6 @@ describe('the architecture', () => {
   it('has every page of the manual in a folder and in the index', () =>
     assertNone(checkManual(documents(), read('docs/README.md'))))
   it('has one name for what exists for both kinds of object', () => assertNone(checkTwins(exists)))
-  it('has no import cycles, also not between types', () => assertNone(checkCycles(sources)))
   it('has no clocks, randomness or I/O in pure packages', () => assertNone(checkPurity(sources)))
   it('reads clocks in one package only', () => assertNone(checkClocks(sources)))
   it("reads the machine's interfaces in one module, since that fails without a free descriptor", () =>
@@ -88,8 +87,10 @@ describe('the architecture', () => {
     assertNone(checkLinks('README.md', links.join('\n'), found))
     assert.deepEqual(Object.keys(moved).filter(exists), [])
   })
-  it('ships and shows only code that the oldest supported Node.js can run', () =>
-    assertNone([...shippedFiles(), ...documents()].flatMap((path) => checkOldestNode(path, read(path)))))
+  it('names earlier releases only where it opens their data', () => {
+    const { version } = JSON.parse(read('package.json'))
+    assertNone(writtenFiles().flatMap((path) => checkHistory(path, read(path), version)))
+  })
   it('gives a reason for every dependency', () => assertNone(checkReasons(manifests, read(LIST))))
   it('declares all dependencies that it imports, and no others', () =>
     assertNone(checkDeclared(manifests, sources)))

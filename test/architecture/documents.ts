@@ -20,7 +20,7 @@ export function checkPaths(path: string, text: string, exists: (path: string) =>
   )
 }
 
-const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
+export const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
 /** A source file or a page. A name after a placeholder or a wildcard, as in `NAME.aso.ts` or `*.test.ts`, is not one. */
 const FILE = /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
 

@@ -60,6 +60,11 @@ export function documents(): string[] {
   )
 }
 
+/** All code and pages, with the tests. */
+export function writtenFiles(): string[] {
+  return find('**/*.{ts,tsx,js,md}').filter((path) => !/(?:^|\/)dist\//.test(path))
+}
+
 /** All sources and pages, which comments may name. */
 export function namedFiles(): string[] {
   return find('**/*.{ts,tsx,md}')

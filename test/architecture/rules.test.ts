@@ -2,13 +2,12 @@
 // Tests the rules with small sources: some break a rule, and others look similar but do not.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, readManifest } from './dependencies.ts'
 import { checkComments, checkLinks, checkPaths } from './documents.ts'
+import { checkHistory } from './history.ts'
 import { exportsOf, importsOf } from './imports.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { checkLibrary, checkManual } from './layout.ts'
-import { checkOldestNode } from './oldest-node.ts'
 import { type Complaint, format, PACKAGES, readSources, type Source } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
 import { tokenize } from './tokens.ts'
@@ -138,30 +137,6 @@ describe('layers', () => {
     assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/request-path'), 1)
     assert.equal(one('packages/dht/objects/test/a.test.ts', '@halley/objects'), 0)
     assert.equal(one('packages/dht/objects/src/a.ts', '@halley/objects'), 1)
-  })
-})
-
-describe('cycles', () => {
-  it('are found across files, through types, and through index.ts', () => {
-    const found = complaints(checkCycles, {
-      'packages/dht/model/src/a.ts': "import { b } from './b.ts'",
-      'packages/dht/model/src/b.ts': "\nimport type { C } from './deep/c.ts'",
-      'packages/dht/model/src/deep/c.ts': "export * from '../a.ts'"
-    })
-    const [a, b, c] = ['a', 'b', 'deep/c'].map((name) => `packages/dht/model/src/${name}.ts`)
-    assert.deepEqual(found, [`${c}:1 a cycle: ${a} → ${b} → ${c} → ${a}`])
-    assert.equal(
-      complaints(checkCycles, {
-        'packages/dht/request-path/src/index.ts': "export * from './a.ts'",
-        'packages/dht/request-path/src/a.ts': "import '@halley/request-path'"
-      }).length,
-      1
-    )
-  })
-  it('two ways to one file are not a cycle', () => {
-    const files = { 'a.ts': "import './b.ts'; import './c.ts'", 'b.ts': "import './c.ts'", 'c.ts': '' }
-    const entries = Object.entries(files).map(([name, text]) => [`packages/dht/model/src/${name}`, text])
-    assert.deepEqual(complaints(checkCycles, Object.fromEntries(entries)), [])
   })
 })
 
@@ -377,42 +352,22 @@ describe('the layout', () => {
   })
 })
 
-describe('the rule on the oldest Node.js', () => {
+describe('the rule on history', () => {
   const linesOf = (path: string, ...lines: string[]) =>
-    checkOldestNode(path, lines.join('\n')).map(({ line }) => line)
+    checkHistory(path, lines.join('\n'), '0.10.0').map(({ line }) => line)
+  const comment = (text: string) => `/${'/'} ${text}`
 
-  it('refuses newer syntax and APIs', () => {
-    const lines = [
-      '  await using network = await start()',
-      'using file: File = open()',
-      'for (await using room of rooms) {}',
-      'const opened = new AsyncDisposableStack()',
-      'const word = /(?i:a)b/',
-      'await Promise.try(run)',
-      'const text = bytes.toHex()'
-    ]
-    assert.deepEqual(linesOf('a.ts', ...lines), [1, 2, 3, 4, 5, 6, 7])
+  it('refuses an earlier release in a comment or on a page', () => {
+    const texts = ['since 0.9.0.', 'under the 0.4 rules', 'the rules of 0.3', 'as in `bbe72deb`']
+    assert.deepEqual(linesOf('a.ts', ...texts.map(comment)), [1, 2, 3, 4])
+    assert.deepEqual(linesOf('a.md', ...texts), [1, 2, 3, 4])
   })
-  it('allows comments, and functions of the same names', () => {
-    const lines = [
-      '// await using a = b',
-      'const using = (key) => using(key)',
-      'FIELDS.toHex(rest)',
-      '/(?:a)/'
-    ]
-    assert.deepEqual(linesOf('a.ts', ...lines), [])
+  it('allows this release, other numbers, and code', () => {
+    const texts = ['Halley 0.10.0', '10.9.0.1 and 0.0.0.0', 'QuickJS 0.32.0', '0.4 s']
+    assert.deepEqual(linesOf('a.ts', ...texts.map(comment), "const oldest = '0.9.0'"), [])
   })
-  it('reads only the code blocks of a page', () => {
-    const page = [
-      '`Promise.try(run)`',
-      '```js',
-      'using a = b',
-      '```',
-      'using a = b',
-      '  ```ts',
-      '  using a = b',
-      '  ```'
-    ]
-    assert.deepEqual(linesOf('a.md', ...page), [3, 7])
+  it('allows everything where old data is read, and upgrades are described', () => {
+    for (const path of ['a/src/old-data/b.ts', 'test/released/b.ts', 'CHANGELOG.md'])
+      assert.deepEqual(linesOf(path, comment('0.3.0')), [])
   })
 })

@@ -2,9 +2,8 @@
 //
 // An import by a test counts, and so does an export from the package's index.ts. An exported type may also be needed by a signature in its
 // own file, so it counts as used if the file mentions it. Declaration files are left out, because JavaScript imports from them.
-import { fileOf } from './cycles.ts'
 import { SUBPATHS } from './layers.ts'
-import type { Complaint, Source } from './packages.ts'
+import { type Complaint, isRelative, PACKAGES, resolve, type Source } from './packages.ts'
 
 /** @param others files that belong to no package, but import from packages */
 export function checkUnusedExports(
@@ -33,4 +32,12 @@ export function checkUnusedExports(
           instead: 'remove the `export`, or the declaration'
         }))
     )
+}
+
+/** The file that an import names. For another package, this is its index.ts, unless the import names a part. */
+function fileOf(from: string, specifier: string): string {
+  if (isRelative(specifier)) return resolve(from, specifier)
+  const target = PACKAGES.find(({ name }) => `${specifier}/`.startsWith(`${name}/`))
+  if (target === undefined) return specifier
+  return `${target.folder}/src/${specifier.slice(target.name.length + 1) || 'index'}.ts`
 }

@@ -1,7 +1,5 @@
-// Builds the interface report: one line for everything that programs, operators and objects may depend on, extracted from the code.
-//
-// At each release, copy report.txt to released/VERSION.txt. If the line format changes, regenerate those files: copy this folder into a
-// checkout of that version, remove `pages` and its use in renew.ts, and run `node test/interfaces/renew.ts` there.
+// Builds the interface report: one line for everything that programs, operators and objects may depend on,
+// extracted from the code. It is committed, so that the diff of a change shows what it does to them.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statusOf } from '@halley/gateway'
@@ -24,15 +22,6 @@ export interface Survey {
 
 export async function survey(): Promise<Survey> {
   return { declared: declared(), gateway: await surveyGateway() }
-}
-
-/** The exports that the library marks as internal. They keep what f6bb5149 has released of them, and promise nothing that came later. */
-const INTERNAL =
-  /^halley (?:Asked|ClassParts|Logs|NodeClasses|Operators|Recollections|evaluate|evaluateJob|orderedObjects)\b/
-
-/** The part of a report that later versions must keep. */
-export function promised(report: string): string {
-  return report.replace(/^.*\n/gm, (line) => (INTERNAL.test(line) ? '' : line))
 }
 
 export async function makeReport({ declared, gateway }: Survey): Promise<string> {

@@ -22,7 +22,7 @@ import { describeExport, type Export } from './exports.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** The entry points that were packages of their own keep those names in the report. A type that several export is listed under the first. */
+/** These entry points have their packages' names in the report. A type that several export is listed under the first. */
 const FIRST_NAMES: Readonly<Record<string, string>> = {
   '.': 'halley',
   './client': '@halley/client',

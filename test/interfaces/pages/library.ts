@@ -1,6 +1,4 @@
 // Generates the site's reference of the library from its types and doc comments: a page for each entry point.
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Described, Export, Member } from '../exports.ts'
 import { layOut } from './declaration-layout.ts'
 import { anchor, MADE, type SitePage, sentence, table } from './markdown.ts'
@@ -24,8 +22,6 @@ const MODULES: Readonly<Record<string, string>> = {
   'halley-dht/sandbox': 'the [sandbox alone](../../sandbox/README.md)'
 }
 
-const INDEX = join(import.meta.dirname, '../../../packages/interfaces/library/src/index.ts')
-
 /** Fewer inherited properties than this are repeated, because a link would save the reader nothing. */
 const LINKED_FROM = 3
 
@@ -36,10 +32,9 @@ type Anchors = Map<string, { readonly id: string; readonly of: Export }>
 export function libraryPages(all: readonly Export[]): SitePage[] {
   const unknown = all.find(({ module }) => !(module in MODULES))
   if (unknown !== undefined) throw new Error(`${unknown.module} is missing from MODULES`)
-  const internal = internalExports()
   const shown = Object.keys(MODULES).flatMap((module) =>
     all
-      .filter((one) => one.module === module && !(module === 'halley-dht' && internal.has(one.name)))
+      .filter((one) => one.module === module)
       .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.name < b.name ? -1 : 1))
   )
   const anchors = anchorsOf(shown)
@@ -57,12 +52,6 @@ export function libraryPages(all: readonly Export[]): SitePage[] {
     const text = `${parts.filter((part) => part !== '').join('\n\n')}\n`
     return { path: `docs/reference/${pageOf(module)}`, section: module.replaceAll('/', ''), text }
   })
-}
-
-/** The exports of `halley-dht` that have been released, but are no part of the documented API. */
-export function internalExports(): Set<string> {
-  const [, section = ''] = readFileSync(INDEX, 'utf8').split('── internal ──')
-  return new Set(section.match(/\w+(?=,| \})/g))
 }
 
 function pageOf(module: string): string {

@@ -1,7 +1,6 @@
-// Reads the text of a settings file: one JSON object, which may have comments and trailing commas, like a tsconfig.json. Each setting comes
-// with its line, for error messages. The messages never quote a value, which may be a token.
-//
-// The parser is one for JavaScript, because released versions accept names without quotes, and single quotes.
+// Reads the text of a settings file: one JSON object, which may have comments and trailing commas, like a
+// tsconfig.json. Babel, which the command has anyway, gives each setting its line for error messages. These
+// never quote a value, which may be a token.
 import { parseExpression } from '@babel/parser'
 import { CliError } from '../errors.ts'
 
