@@ -1,4 +1,4 @@
-// Leaves a redirect at the address of each page that has moved, because the messages and templates of earlier releases name such pages.
+// Leaves a redirect at the address of each page that has moved, because links to it remain in users' projects.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 

@@ -23,11 +23,10 @@ const LEFT_OUT = new Set(['.git', 'halley-data', 'secret', ...OPEN])
 /** Why pages cannot be followed on this machine, or false if they can. */
 export const NO_SHELL = process.platform === 'win32' && 'the pages are for a POSIX shell'
 
-/** Runs an installed command as npx does, but without the second that npx takes to start. A checkout has its own `node` only on an old one. */
+/** Runs an installed command as npx does, but without the second that npx takes to start. */
 const NPX = `#!/bin/sh
 folder=$PWD
 until [ -x "$folder/node_modules/.bin/$1" ]; do
-  [ "$folder" = / ] && [ "$1" = node ] && exec "$@"
   [ "$folder" = / ] && { echo "npx: no $1 is installed" >&2; exit 127; }
   folder=$(dirname "$folder")
 done

@@ -16,11 +16,11 @@ test('the program prints what its comments say, and the test passes', { skip: NO
   await writeFile(join(checkout.folder, 'examples/dht.mjs'), withLongTimeouts(program))
   await writeFile(join(checkout.folder, 'examples/dht.test.mjs'), blocks.at(-1)!)
 
-  const ran = await checkout.run('npx node examples/dht.mjs 2>&1')
+  const ran = await checkout.run('node examples/dht.mjs 2>&1')
   const promised = nonEmpty([...program.matchAll(/console\.log.* \/\/ (.*)/g)]).map(([, line]) => line)
   assert.deepEqual([ran.code, ran.out.trim().split('\n')], [0, promised])
 
-  const tested = await checkout.run('npx node --test examples/dht.test.mjs')
+  const tested = await checkout.run('node --test examples/dht.test.mjs')
   assert.equal(tested.code, 0, tested.out)
   assert.match(tested.out, /pass 1/)
 })

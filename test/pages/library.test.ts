@@ -13,7 +13,7 @@ test('the programs print what their comments say', { skip: NO_SHELL }, async (t)
   for (const { text } of nonEmpty(blocks)) {
     const program = text.includes('createNode') ? withLongTimeouts(text) : text
     await writeFile(join(checkout.folder, 'examples/shown.mjs'), program)
-    const { code, out } = await checkout.run('npx node examples/shown.mjs 2>&1')
+    const { code, out } = await checkout.run('node examples/shown.mjs 2>&1')
     const promised = [...text.matchAll(/console\.log.* \/\/ (.*)/g)].map(([, line]) => line)
     assert.deepEqual([code, out.trim().split('\n')], [0, promised])
   }

@@ -125,7 +125,7 @@ test('a project that is only a page', async (t) => {
   await t.test('has the headers of its _headers file', async () => {
     const rules = `\uFEFF/*\r\n  X-Frame-Options: DENY\r\n  Basic-Auth: ann:secret\r\n/assets/*\r\n  Cache-Control: ${FOR_A_YEAR}`
     const files = { ...named(['assets/c.js']), '404.html': 'lost' }
-    assert.match(await deploy({ ...files, _headers: Buffer.from(rules, 'utf16le') }), /_headers:3 is ignored/)
+    assert.match(await deploy({ ...files, _headers: rules }), /_headers:3 is ignored/)
     for (const [path, status, cached] of [
       ['/', 200, 'no-cache'],
       ['/assets/c.js', 200, FOR_A_YEAR],

@@ -15,7 +15,7 @@ test('the tests of the page pass unchanged', { skip: NO_SHELL }, async (t) => {
   await writeFile(join(checkout.folder, 'examples/seats.ts'), seats!.text)
   for (const { text } of nonEmpty(shown)) {
     await writeFile(join(checkout.folder, 'examples/shown.test.mjs'), text)
-    const { code, out } = await checkout.run('npx node --test examples/shown.test.mjs')
+    const { code, out } = await checkout.run('node --test examples/shown.test.mjs')
     assert.equal(code, 0, out)
     assert.match(out, /pass 1/)
   }

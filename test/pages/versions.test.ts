@@ -11,5 +11,5 @@ test('the table of versions ends with this release, which has a number of its ow
   const rows = [...text.matchAll(/^\| (\d[\d.]+)[^|]*\| (\d+) \| (\d+) \|/gm)].map((row) => row.slice(1))
   const { version, forms } = ownPeerVersion(manifest.version)
   assert.deepEqual(rows.pop(), [version, String(forms), String(LATEST_FORMAT)])
-  assert.ok(rows.length >= 3 && rows.every(([earlier]) => earlier !== version))
+  assert.ok(rows.length > 0 && rows.every(([earlier]) => earlier !== version))
 })

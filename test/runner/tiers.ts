@@ -75,7 +75,8 @@ const SLOWEST: readonly string[] = [
   'test/force/{clusters,full-disk,ring}.test.ts',
   'test/fuzz/fuzz.test.ts',
   'test/pages/{react,three-nodes}.test.ts',
-  'test/released/{687cd01b,be430ab1,f6bb5149,3c16245f,ec452fce,a33835a3}.test.ts'
+  'test/released/{687cd01b,be430ab1,f6bb5149,3c16245f,ec452fce,a33835a3,bbe72deb,applications}.test.ts',
+  'test/upgrade/outdated.test.ts'
 ]
 
 /** Shows that a file has tests for the release tier (support/release.ts), which it runs besides those of its own tier. */

@@ -5,7 +5,7 @@ import { encode } from 'cborg'
 import * as fc from 'fast-check'
 import { PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../src/limits.ts'
 import { toJson, toPlainJson } from '../src/values/json.ts'
-import { decodeBoxed, decodeValue, encodeValue, hasValueTypes } from '../src/values/value.ts'
+import { decodeBoxed, decodeValue, encodeValue } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
 describe('encodeValue and decodeValue', () => {
@@ -58,16 +58,6 @@ describe('encodeValue and decodeValue', () => {
     assert.equal(hex(new Date('2013-03-21T20:04:00.5Z')), 'c1fb41d452d9ec200000')
     assert.equal(hex(new Set([2, 1])), 'd90102820201')
     assert.equal(hex(new Map<unknown, unknown>().set(2, 1).set([], 0).set([], 0)), 'd90103a3020180008000')
-  })
-
-  it('the bytes show whether a value has a date, a map or a set', async () => {
-    await fc.assert(
-      fc.property(values, (value) => {
-        const hasOne = JSON.stringify(toJson(value)) !== JSON.stringify(toPlainJson(value))
-        assert.equal(hasValueTypes(encodeValue(value)), hasOne)
-      }),
-      { seed: 23, numRuns: 500 }
-    )
   })
 
   it('every date keeps its millisecond', async () => {

@@ -6,7 +6,7 @@
 //   258    a Set, as an array in its order
 //   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
 
-import { decode, Type } from 'cborg'
+import { decode } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, timeAt } from './cbor.ts'
@@ -80,25 +80,6 @@ export const VALUE_ONLY = Symbol('value only')
 
 export function withValueOnly<Options extends object>(options: Options): Options {
   return { ...options, [VALUE_ONLY]: true }
-}
-
-const TYPE_TAGS: readonly number[] = [CBOR_TAG.date, CBOR_TAG.set, CBOR_TAG.map]
-
-/** Whether a value has a Date, a Map or a Set, which releases before 0.3.0 cannot decode. It reads only the heads of items. */
-export function hasValueTypes(bytes: EncodedValue | undefined): boolean {
-  if (bytes === undefined) return false
-  for (let at = 0; at < bytes.length;) {
-    const first = bytes[at++] as number
-    const major = first >> 5
-    let argument = first & 0x1f
-    if (argument >= 24 && argument <= 27) {
-      const end = at + (1 << (argument - 24))
-      for (argument = 0; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)
-    }
-    if (major === Type.bytes.major || major === Type.string.major) at += argument
-    else if (major === Type.tag.major && TYPE_TAGS.includes(argument)) return true
-  }
-  return false
 }
 
 /** Whether this is an object with named properties, and not an array or an instance of a class. */
