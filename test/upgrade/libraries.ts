@@ -9,7 +9,7 @@ import type { Network } from './network.ts'
 /** What both libraries offer alike. */
 interface Library extends Space {
   readonly ordered: Space
-  object(name: string, id: string): { add(): Promise<[count: number]> }
+  object(name: string, id: string): { add(given: null, at: Date): Promise<[count: number]> }
 }
 
 interface Space {
@@ -54,7 +54,7 @@ export class Libraries implements AsyncDisposable {
     for (const space of [library, library.ordered]) await eventually(() => space.put(key, { value: key }))
     this.#keys.push(key)
     // Each attempt has an instance of its own, because a call that timed out may have taken effect.
-    const [count] = await eventually(() => library.object('till', crypto.randomUUID()).add())
+    const [count] = await eventually(() => library.object('till', crypto.randomUUID()).add(null, new Date(0)))
     this.#network.expect(`the first call of an instance beside ${key}`, count, 1)
   }
 
