@@ -170,9 +170,10 @@ export function extraFor(inputBytes: number, moduleBytes: number): number {
 }
 
 /**
- * The limits of code that has the standard streams (web/globals.ts). They are higher, so that code which has fitted with the streams of
- * release 0.3.0 still does. A write takes ten times the instructions, a read 1.8 times the steps, and a chunk that waits 1.6 times the
- * memory. Each queue also keeps a slot for up to 16,384 chunks that have left it, which is less than a byte per instruction.
+ * The limits of code that has the standard streams (web/globals.ts). They are higher, so that code which fits
+ * with the small streams fits with these. A write takes ten times the instructions, a read 1.8 times the
+ * steps, and a chunk that waits 1.6 times the memory. Each queue also keeps a slot for up to 16,384 chunks
+ * that have left it, which is less than a byte per instruction.
  *
  * None rises above the default of deployed code, because a coordinator cannot wait much longer.
  */
@@ -186,36 +187,6 @@ export function withRoomForStreams(limits: RunLimits): RunLimits {
     instructions: raised('instructions', 12 * instructions),
     steps: raised('steps', 2 * steps),
     memoryBytes: raised('memoryBytes', 2 * memoryBytes + Math.min(instructions, 1_000_000))
-  }
-}
-
-/**
- * What a workflow gets whose code has marks: calls that the bundler inserts under the rules of 0.4.0 (packages/ordered/aso/src/workflows/marked). Code that has
- * fitted without marks must still fit. With them, an `await` takes up to 18 times the steps, and a promise nearly four times the memory.
- */
-export const MARKED = {
-  /** Multiples of the limits, for one event. Memory also applies to the kept heap. */
-  instructions: 64,
-  steps: 8,
-  memory: 4,
-  /** The multiple of the steps for one entry of the journal. That would take longer than a request waits, so it is spread over events (machine/turns.ts). */
-  entrySteps: 20,
-  /** About half a second, after which the run answers its requests. */
-  pauseAfterSteps: 100_000_000
-} as const
-
-/** An event gets at most three times the default of deployed code, which is as long as a request waits. A plain loop still runs out of instructions first. */
-export function withRoomForMarks(limits: RunLimits): RunLimits {
-  // A stranger's code could pose as a workflow.
-  if (limits.isDeployed !== true) return limits
-  const highest = sandboxLimits(HIGHEST_OBJECT_LIMITS)
-  const raised = (name: 'instructions' | 'steps') =>
-    Math.max(limits[name], Math.min(MARKED[name] * limits[name], 3 * highest[name]))
-  return {
-    ...limits,
-    instructions: raised('instructions'),
-    steps: raised('steps'),
-    memoryBytes: MARKED.memory * limits.memoryBytes
   }
 }
 

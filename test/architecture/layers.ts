@@ -53,7 +53,7 @@ function isSharedByTests(home: Package, target: string): boolean {
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
-  ['@halley/aso/construction', 'packages/ordered/aso/src/classes/construction.ts'],
+  ['@halley/aso/construction', 'packages/ordered/aso/src/old-data/construction.ts'],
   ['@halley/aso/lint', 'packages/ordered/aso/src/lint.ts'],
   ['@halley/aso/remote', 'packages/ordered/aso/src/remote.ts'],
   ['@halley/aso/room', 'packages/ordered/aso/src/rooms/handle.ts'],

@@ -23,8 +23,7 @@ export default async function approve(euros: number) {
   await ledger.add('paid')
   return { by, euros }
 }
-${more}
-export const rules = '0.5'`
+${more}`
 }
 
 export type Approve = (euros: number) => Promise<{ by: string; euros: number }>

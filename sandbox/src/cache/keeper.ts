@@ -8,12 +8,13 @@
 //
 // A program's `image` is its fresh heap. A `stamp` names the content of a kept heap, and `top` is the address at which it ends. MARGIN more bytes are
 // copied, for the allocator's header of the free space. `collected` is the number of allocated bytes after the last garbage collection.
-import { CACHES, MARKED } from '../limits.ts'
+import { CACHES } from '../limits.ts'
 import { disarm, formatNumber } from '../machine/exhaustion.ts'
 import { type Images, MARGIN } from '../machine/image.ts'
 import { ask, call, type Interpreter } from '../machine/interpreter.ts'
 import type { InvocationError } from '../machine/outcome.ts'
 import type { Program } from '../machine/program.ts'
+import { MARKED } from '../old-data/marked-limits.ts'
 import { Handles } from './handles.ts'
 import {
   type CacheReply,

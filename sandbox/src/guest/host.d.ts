@@ -13,10 +13,10 @@ export function random(what: string, length: number): Uint8Array
 /** The revision of the rules that the code runs under (packages/dht/model/src/rules.ts). */
 export const rules: number
 
-/** A DOMException. Under the first rules, those of Halley 0.3.0, it is an ordinary error with this name. */
+/** A DOMException. Under revision 1 of the rules, it is an ordinary error with this name. */
 export function failure(name: string, message: string): Error
 
-/** From exception.js. Undefined under the first rules. */
+/** From exception.js. Undefined under revision 1. */
 export const DOMException:
   | (new (
       message?: string,

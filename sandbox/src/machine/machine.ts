@@ -15,14 +15,8 @@ import { steadyMs } from '@halley/clock'
 import { CRDT_MARK } from '@halley/model'
 import { Keeper } from '../cache/keeper.ts'
 import type { CacheReply, CacheRequest } from '../cache/kept-heap.ts'
-import {
-  HEAPS,
-  INPUT,
-  MAXIMAL_LIMITS,
-  SANDBOX_LIMITS,
-  withRoomForMarks,
-  withRoomForStreams
-} from '../limits.ts'
+import { HEAPS, INPUT, MAXIMAL_LIMITS, SANDBOX_LIMITS, withRoomForStreams } from '../limits.ts'
+import { withRoomForMarks } from '../old-data/marked-limits.ts'
 import { ValueReader } from '../values/decode.ts'
 import { encodeItems, encodeParts } from '../values/encode.ts'
 import { SizeError, type Value, ValueError } from '../values/value.ts'

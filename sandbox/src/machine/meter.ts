@@ -12,7 +12,7 @@
 // and the meter alike, and a refund raises `#steps` and the meter alike. `#loading` is the part of all steps that went into input and refunds.
 //
 // An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh limits (`#room`). A turn is the stretch of the workflow's
-// function that one entry sets off. In code with marks (MARKED, in ../limits.ts), a long turn may pause and continue in the next event.
+// function that one entry sets off. In code with marks (../old-data/marked-limits.ts), a long turn may pause and continue in the next event.
 import { steadyMs } from '@halley/clock'
 import {
   CACHES,
@@ -20,11 +20,11 @@ import {
   extraFor,
   INPUT,
   type Limits,
-  MARKED,
   REPLAY,
   ROW_LIMITS,
   type RunLimits
 } from '../limits.ts'
+import { MARKED } from '../old-data/marked-limits.ts'
 import { VALUE_DEPTH } from '../values/value.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'

@@ -10,7 +10,7 @@
 //
 // `fairness` is a job's key in the queue, by which this file recognizes an object. A handler that waits for its host is suspended under the number
 // `chain`, and a job with a `workerId` resumes it there. `following` are the replies of further events of the object that ran in the same job.
-import { getOrInsert, sourceOf } from '@halley/model'
+import { sourceOf } from '@halley/model'
 import { LRUCache } from 'lru-cache'
 import { capped, LONG_RUNS, type RunLimits, SHORT_RUN } from '../limits.ts'
 import { isExceeded } from '../machine/in-turn.ts'
@@ -116,5 +116,8 @@ function lengthOf(reply: MachineReply): Length {
 const SHORT_LIMITS = new WeakMap<RunLimits, RunLimits>()
 
 function shortLimitsOf(limits: RunLimits): RunLimits {
-  return getOrInsert(SHORT_LIMITS, limits, () => ({ ...capped(limits, SHORT_RUN.limits), isShort: true }))
+  return SHORT_LIMITS.getOrInsertComputed(limits, () => ({
+    ...capped(limits, SHORT_RUN.limits),
+    isShort: true
+  }))
 }

@@ -258,7 +258,7 @@ export class Slot {
     const { limits, frame, code } = request
     const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
     const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
-    // A workflow with the bundler's marks may take many times the steps (`withRoomForMarks` in ../limits.ts).
+    // A workflow with the bundler's marks may take many times the steps (../old-data/marked-limits.ts).
     const forMarks = limits.isDeployed === true && hasWorkflowMarks(code) ? 4 : 0
     return limits.wallClockMs * (1 + forInput + forCode + forMarks)
   }

@@ -93,11 +93,8 @@ interface Constructor {
   supportedLocalesOf(locales: string[]): string[]
 }
 
-/** @throws TypeError for DurationFormat in Node.js 22 */
 export function constructorOf(kind: Kind): Constructor {
-  const found = (Intl as object as Partial<Record<Kind, Constructor>>)[kind]
-  if (found === undefined) throw new TypeError(`Intl.${kind} needs a newer Node.js on this node`)
-  return found
+  return (Intl as object as Record<Kind, Constructor>)[kind]
 }
 
 /** Appends the default locale. Otherwise an unknown locale would fall back on that of the operating system. */

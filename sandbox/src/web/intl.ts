@@ -122,9 +122,7 @@ function ofLocale(locale: Intl.Locale, method: string, name: string, spend: Serv
   }
   spend(LIST_STEPS)
   const asked = /^(?:Collations|HourCycles|NumberingSystems)$/.test(name) ? nearestKnown(locale) : locale
-  // Node.js 22 has `weekInfo` where later versions have `getWeekInfo()`.
-  const getter = name.replace(/^./, (first) => first.toLowerCase())
-  return Reflect.get(asked, `get${name}`)?.call(asked) ?? Reflect.get(asked, getter)
+  return Reflect.get(asked, `get${name}`)?.call(asked)
 }
 
 /** The nearest locale that ICU has. ICU never forgets a locale whose lists it has looked up, so made-up ones would fill the node's memory. */

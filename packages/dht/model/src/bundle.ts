@@ -40,13 +40,6 @@ export function classLimitsOf(code: string): ClassLimits | undefined {
   )
 }
 
-/** A comment for the bundle of a class whose queries have a filter or a list of values, which release 0.3.0 cannot run. */
-export const FILTERS_LINE = '// halley filters\n'
-
-export function hasFilters(code: string): boolean {
-  return code.includes(`\n${FILTERS_LINE}`)
-}
-
 /** Whether the code was bundled from several files, or compiled from a class. */
 export function isBundle(code: string): boolean {
   return code.startsWith(BUNDLE)
@@ -80,29 +73,20 @@ export function hasReads(code: string): boolean {
 /** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
 export const WARNING_PREFIX = 'halley warning: '
 
-/** What the bundler has to tell the author. It is a comment in the bundle, so that every way to deploy can report it, and only once. */
-export interface BundleWarning {
-  /** A `change` says that an earlier release of Halley compiled the same files differently. It concerns only those who have deployed them before. */
-  readonly kind: 'warning' | 'change'
-  readonly message: string
-}
-
-/** The comments for the end of a bundle's code. */
-export function warningLines(warnings: readonly BundleWarning[]): string {
-  const lines = warnings.map(({ kind, message }) => `// halley ${kind}: ${message.replace(/\s+/g, ' ')}\n`)
+/** The comments at the end of a bundle that hold the bundler's warnings, so that every way to deploy can report them. */
+export function warningLines(warnings: readonly string[]): string {
+  const lines = warnings.map((message) => `// ${WARNING_PREFIX}${message.replace(/\s+/g, ' ')}\n`)
   return [...new Set(lines)].sort().join('')
 }
 
-/** The bundle without the warnings before its last line, the source map. A later release of Halley may warn of more in the same files. */
+/** The bundle without the notes before its last line, the source map. They do not change what it does. */
 export function withoutWarnings(code: string): string {
   const lastLineAt = code.trimEnd().lastIndexOf('\n') + 1
   const lines = code.slice(0, lastLineAt).split('\n').slice(0, -1)
-  while (lines.at(-1)?.startsWith('// halley warning: ')) lines.pop()
+  while (/^\/\/ halley (?:warning|change): /.test(lines.at(-1) ?? '')) lines.pop()
   return [...lines, code.slice(lastLineAt)].join('\n')
 }
 
-export function warningsIn(code: string): BundleWarning[] {
-  if (!isBundle(code)) return []
-  const lines = code.matchAll(/^\/\/ halley (warning|change): (.*)$/gm)
-  return Array.from(lines, ([, kind, message]) => ({ kind, message }) as BundleWarning)
+export function warningsIn(code: string): string[] {
+  return isBundle(code) ? (code.match(/(?<=^\/\/ halley warning: ).*$/gm) ?? []) : []
 }

@@ -44,7 +44,6 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
   }
   return {
     self: id,
-    readByAll: () => simulation.readByAll(id),
     isPrivate: trust.isPrivate,
     ...(!trust.isPrivate && { open: { limits, exporters: trust.exporters, queriers: trust.queriers } }),
     cache: {

@@ -1,6 +1,6 @@
 // Lints the code that a test stores, as a real node does. It uses no queue and no thread, because simulated time would pass while a put waits for them.
 import { inOwnFiles, warningsOf } from '@halley/aso/lint'
-import { getOrInsert, isBundle, LruMap } from '@halley/model'
+import { isBundle, LruMap } from '@halley/model'
 import { originOf } from '@halley/sandbox'
 import type { HalleyNode } from 'halley'
 import { type Findings, findingsOf, programIn, withWarnings } from 'halley/simulated'
@@ -17,7 +17,7 @@ export function linted<Store extends Pick<HalleyNode, 'put' | 'deploy' | 'inspec
 }
 
 function lintAtOnce(code: string): Findings {
-  return getOrInsert(cache, code, () => {
+  return cache.getOrInsertComputed(code, () => {
     const program = programIn(code)
     const found = warningsOf(program, [], { withSiblings: true })
     return findingsOf(program, isBundle(code) ? inOwnFiles(code, found, originOf) : found)

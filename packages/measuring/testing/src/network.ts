@@ -211,7 +211,6 @@ export async function assembleNetwork(options: TestNetworkOptions) {
       whereabouts: () => new Map(simulation.nodes.map((name) => [name, addressOf(name)])),
       coordinates: simulation.coordinates(id),
       logs: logs.get(id),
-      readByAll: () => simulation.readByAll(id),
       dropsCache,
       operators
     })

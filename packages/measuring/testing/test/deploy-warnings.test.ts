@@ -1,6 +1,5 @@
 // What a deploy tells its author about the step from one version to the next.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
 import { warningLines, warningsIn } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
@@ -52,42 +51,13 @@ test('a field that becomes an accessor is not blamed on onUpgrade', async () => 
   }
 })
 
-test("the bundler's warnings appear once, and its changes only after an earlier release", async () => {
-  const lines = warningLines([
-    { kind: 'warning', message: 'look\nhere' },
-    { kind: 'change', message: 'it differs' }
-  ])
+test("the bundler's warnings appear once", async () => {
+  const lines = warningLines(['look\nhere'])
   const deploy = async (name: string, members: string) => {
     const { warnings = [] } = await classes.deploy(name, { code: (await codeOf(members)) + lines })
     return warnings.filter((warning) => !warning.startsWith('clients'))
   }
   assert.deepEqual([await deploy('new', ''), await deploy('new', 'a() {}')], [['look here'], []])
-  await classes.deploy('old', {
-    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
-  })
-  assert.deepEqual(await deploy('old', ''), ['it differs', 'look here'])
-})
-
-test('code that an earlier release ran differently is named when it replaces a version of that release', async () => {
-  const code = await classCode(`export default class Shop {
-      async #check() {}
-      async save() {}
-      async good(list, by = 1) { await this.save(); this.save().catch(() => {}) }
-      bad(list: unknown = []) { this.#check(); list.forEach(async () => {}) }
-    }`)
-  assert.deepEqual((await classes.deploy('fresh', { code })).warnings, [])
-  await classes.deploy('dated', {
-    code: readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
-  })
-  const { warnings = [] } = await classes.deploy('dated', { code })
-  assert.deepEqual(
-    warnings.filter((text) => !text.startsWith('clients')).map((text) => text.split(/[;,]/)[0]),
-    [
-      'nothing awaits the async callback of forEach',
-      'nothing awaits this.#check()',
-      'null no longer selects the default value of a parameter of bad'
-    ]
-  )
 })
 
 test('a class that had localeCompare without Intl keeps its order until it is deployed again', async () => {
@@ -95,21 +65,16 @@ test('a class that had localeCompare without Intl keeps its order until it is de
   const shop = network.nodes[0]!.object<{ order(): boolean }>('sorted', 'a')
   await classes.deploy('sorted', { code: code.replace('// halley globals: intl\n', '') })
   assert.equal(await shop.order(), false)
-  assert.match(
-    String((await classes.deploy('sorted', { code })).warnings),
-    /localeCompare .* now follow en-US/
-  )
+  await classes.deploy('sorted', { code })
+  assert.equal(await shop.order(), true)
 })
 
-test('a class keeps the DOMException of its release until it is deployed again', async () => {
+test('a class under revision 1 keeps its DOMException until it is deployed again', async () => {
   const code = await codeOf("number() { return new DOMException('late', 'TimeoutError').code ?? null }")
   const thrower = network.nodes[0]!.object<{ number(): number | null }>('thrower', 'a')
   await classes.deploy('thrower', { code: code.replace(/^\/\/ halley rules: .*\n/m, '') })
   assert.equal(await thrower.number(), null)
-  assert.match(
-    String((await classes.deploy('thrower', { code })).warnings),
-    /DOMException now follow the standard/
-  )
+  await classes.deploy('thrower', { code })
   assert.equal(await thrower.number(), 23)
 })
 
@@ -119,7 +84,7 @@ test('the bundle warns if comet.cached or a read may hide behind a wrapper', asy
       await classCode(`import { comet } from 'halley-dht/object'
       const through = (host: any) => host.cached('list', () => host.object('org', 'a'))
       export default class { list() { ${body} } }`)
-    ).map(({ message }) => /comet\.\w+ (?:keeps nothing|fails)/.exec(message)?.[0])
+    ).map((message) => /comet\.\w+ (?:keeps nothing|fails)/.exec(message)?.[0])
   assert.deepEqual(await warningsOf('through(comet)'), ['comet.cached keeps nothing', 'comet.object fails'])
   assert.deepEqual(await warningsOf(`through(comet); comet.cached('other', () => 1)`), ['comet.object fails'])
   assert.deepEqual(await warningsOf('through({}); comet.log(1)'), [])

@@ -657,8 +657,7 @@ test('a room with connections may tick ten times a second', async () => {
 
 test('a deploy names a member that hides this.room, and hooks of a class that is no room', async () => {
   await assert.rejects(roomCode("room = 'lobby'"), /would hide this.room/)
-  const warningsOf = async (members: string) =>
-    warningsIn(await counterCode(1, members)).map(({ message }) => message)
+  const warningsOf = async (members: string) => warningsIn(await counterCode(1, members))
   assert.match(String(await warningsOf('onJoin(connection) {}')), /does not extend Room/)
   assert.doesNotMatch(String(await warningsOf('room = 1; onJoin(name) {}')), /Room/)
 })

@@ -204,7 +204,7 @@ test('a payment that is cancelled during any attempt or pause gives back what it
       undo.push(await db.charge(comet.runId))
       await comet.receive('shipped')
     } finally {
-      for (const done of undo.reverse()) await db.undo(comet.runId, done)
+      for (const done of undo.reverse()) await comet.cleanup(() => db.undo(comet.runId, done))
     }`,
     { db: served({ reserve: step('reserve'), charge: step('charge'), undo: step('undo') }) }
   )
@@ -220,7 +220,6 @@ test('a payment that is cancelled during any attempt or pause gives back what it
       while (attempts <= attempt) await network.advance(200)
       await network.advance(200)
       await runOf(id).cancel('no longer wanted')
-      // This is longer than a cancellation waits for other requests.
       await network.advance('10s')
       held.resolve()
       await assert.rejects(runOf(id).result(), { code: 'RUN_CANCELLED' })

@@ -2,8 +2,10 @@
 // The tests share one network, in which each body is a run of its own.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { RULES } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork } from '../src/index.ts'
+import { under } from './released/old-workflows.ts'
 
 const BANK = `export default class Bank {
   isOpen = false
@@ -59,7 +61,7 @@ const BODIES: Record<string, string> = {
   refundedEndless: "await comet.cleanup(() => pay('refund')); await comet.sleep(1); while (true);"
 }
 
-const sourceOf = (rules: string) => `export const rules = '${rules}', retention = '1d'
+const SOURCE = `export const retention = '1d'
 const IS_FIXED = false
 export default async function flow(body) {
   const bank = comet.object('bank', comet.runId)
@@ -93,11 +95,11 @@ const network = await createTestNetwork({
 })
 after(() => network.close())
 const node = network.nodes[0]!
-const CODE = await classCode(sourceOf('0.5'))
+const CODE = await classCode(SOURCE)
 await node.classes.deploy('bank', { code: await classCode(BANK) })
 await node.classes.deploy('flow', { code: CODE })
-for (const rules of ['0.3', '0.4'])
-  await node.classes.deploy(`flow${rules.at(-1)}`, { code: await classCode(sourceOf(rules)) })
+for (const rules of [RULES.first, RULES.standards])
+  await node.classes.deploy(`revision${rules}`, { code: await under(rules)(SOURCE) })
 
 async function withFix<T>(task: () => Promise<T>): Promise<T> {
   await node.classes.deploy('flow', { code: CODE.replace('IS_FIXED=false', 'IS_FIXED=true') })
@@ -233,8 +235,8 @@ test('one resume retries 200 steps, and the next one the rest', async () => {
   assert.deepEqual([await after('30s'), (await bank.all()).length], ['cancelled METHOD_THREW', 200])
 })
 
-test('under the rules of 0.3, any step after the cancellation can be retried', async () => {
-  const { after, retry } = await cancelled('void', { void: [500] }, 'flow3')
+test('under revision 1, any step after the cancellation can be retried', async () => {
+  const { after, retry } = await cancelled('void', { void: [500] }, 'revision1')
   await retry()
   assert.equal(await after(), 'cancelled clean')
 })
@@ -283,7 +285,7 @@ test('only a conclusive response settles an earlier attempt that got none', asyn
 const ABANDONED = 'cancelled CLEANUP_ABANDONED'
 
 test('a second cancellation leaves the cleanup ten seconds, and again after a resume', async () => {
-  for (const workflow of ['flow', 'flow4']) {
+  for (const workflow of ['flow', 'revision2']) {
     const { after, run } = await cancelled(
       workflow === 'flow' ? 'sleeping' : 'void',
       { void: [NEVER] },
@@ -302,7 +304,7 @@ test('a second cancellation leaves the cleanup ten seconds, and again after a re
   }
 })
 
-test('the ten seconds begin when the earlier steps have ended, or at once under the rules of 0.3', async () => {
+test('the ten seconds begin when the earlier steps have ended, or at once under revision 1', async () => {
   const charge = Promise.withResolvers<Response>()
   const { after, run } = await cancelled('settling', { charge: [charge.promise] })
   await network.advance('30s')
@@ -311,7 +313,7 @@ test('the ten seconds begin when the earlier steps have ended, or at once under 
   charge.resolve(new Response(''))
   assert.deepEqual([await after('9s'), await after('2s')], ['waiting clean', ABANDONED])
 
-  const first = await cancelled('void', { void: [NEVER] }, 'flow3')
+  const first = await cancelled('void', { void: [NEVER] }, 'revision1')
   await first.run.cancel()
   assert.deepEqual([await first.after('8s'), await first.after('2s')], ['running clean', ABANDONED])
 })
@@ -332,7 +334,7 @@ test('a request of a cleanup is given up by force, or by a cancellation after th
   }
 })
 
-test('a run that a release before 0.6.0 has cancelled is resumed only if its function had ended', async () => {
+test('a cancelled run that is stored without sentAtCancellation is resumed only if its function had ended', async () => {
   const [ended, forced] = [await cancelled('void', { void: [500] }), await started('void')]
   await forced.run.cancel('', { force: true })
   const cut = await node.ordered.cut({ isImport: true, leaseMs: 60_000 })
@@ -346,15 +348,21 @@ test('a run that a release before 0.6.0 has cancelled is resumed only if its fun
       await node.ordered.import(entry.key, versions, entry)
     }
   await node.ordered.cut({ id: cut.id, isImport: true, leaseMs: 0 })
-  await assert.rejects(forced.run.resume(), { code: 'REPLAY_DIFFERS', message: /an earlier release/ })
+  await assert.rejects(forced.run.resume(), {
+    code: 'REPLAY_DIFFERS',
+    message: /journal of this run is incomplete/
+  })
   await ended.retry()
   assert.equal(await ended.after(), 'cancelled clean')
 })
 
 test('failed cleanups are listed in pages, the latest first', async () => {
-  const [older, newer] = [await cancelled('thrown', {}, 'flow4'), await cancelled('thrown', {}, 'flow4')]
-  const first = await node.classes.runs('flow4', { state: 'cleanup-failed', limit: 1 })
-  const second = await node.classes.runs('flow4', { state: 'cleanup-failed', limit: 1, next: first.next })
+  const [older, newer] = [
+    await cancelled('thrown', {}, 'revision2'),
+    await cancelled('thrown', {}, 'revision2')
+  ]
+  const first = await node.classes.runs('revision2', { state: 'cleanup-failed', limit: 1 })
+  const second = await node.classes.runs('revision2', { state: 'cleanup-failed', limit: 1, next: first.next })
   assert.deepEqual(
     [...first.runs, ...second.runs].map(({ id, state, code, cleanupError }) => [
       id,

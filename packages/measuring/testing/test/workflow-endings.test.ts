@@ -10,8 +10,10 @@ test('a second cancellation leaves the cleanup ten seconds, and a forced one non
     `try {
       await comet.receive('go')
     } finally {
-      await fetch('https://out.test/' + input)
-      await log.add('cleaned')
+      await comet.cleanup(async () => {
+        await (input === 'held' ? fetch('https://out.test/held') : comet.sleep('1h'))
+        await log.add('cleaned')
+      })
     }`,
     { nodes: 3, n: 3 }
   )
@@ -30,12 +32,12 @@ test('a second cancellation leaves the cleanup ten seconds, and a forced one non
   release()
   await network.advance('1s')
   assert.deepEqual(await ending('quick'), ['cancelled', undefined, 'cleaned'])
-  assert.deepEqual(await ending('slow'), ['running', undefined])
+  assert.deepEqual(await ending('slow'), ['waiting', undefined])
   for (const one of network.nodes) one.crash()
   for (const one of network.nodes) one.restart()
   await network.advance('20s')
   assert.deepEqual(await ending('slow'), ABANDONED)
-  assert.deepEqual(await ending('patient'), ['running', undefined])
+  assert.deepEqual(await ending('patient'), ['waiting', undefined])
   await runOf('patient').cancel()
   assert.deepEqual(await ending('patient'), ABANDONED)
 })
@@ -43,7 +45,7 @@ test('a second cancellation leaves the cleanup ten seconds, and a forced one non
 test('"allow" learns whether a cancellation may cut the cleanup short', async (t) => {
   const { node, run } = await startFlow(
     t,
-    "await comet.receive('go').finally(() => fetch('https://out.test/never'))",
+    "await comet.receive('go').finally(() => comet.cleanup(() => fetch('https://out.test/never')))",
     { more: 'export const allow = ({ force }) => !force' }
   )
   const visited = node.workflow('flow', 'one', { isVisitor: true })
@@ -57,14 +59,14 @@ test('cleanup that fails is shown in the status, the result and the log', async 
   const { network, node } = await startFlow(
     t,
     `if (input === 'parent') return comet.workflow('flow', 'NO').result().catch(({ message }) => message)
-    await using held = { [Symbol.asyncDispose]: async () => void (input === 'disposal' && (await log.refuse())) }
+    await using held = { [Symbol.asyncDispose]: async () => void (input === 'disposal' && (await comet.cleanup(() => log.refuse()))) }
     try {
       await comet.receive('go')
     } catch (cause) {
       throw new Error('Connection error.', { cause })
     } finally {
-      if (input === 'NO') await log.refuse()
-      if (input === 'INSTRUCTIONS_EXCEEDED') for (;;);
+      if (input === 'NO') await comet.cleanup(() => log.refuse())
+      if (input === 'INSTRUCTIONS_EXCEEDED') await comet.cleanup(() => { for (;;); })
       if (input === 'WORKFLOW_THREW') throw Object.create(null)
     }`,
     { limits: { instructions: 1_000_000 }, more: 'export const allow = () => true' }

@@ -1,6 +1,5 @@
 // A test network with the workflow `flow`. Each of its runs has an instance of `log`, and may fetch from a slow destination.
 import type { TestContext } from 'node:test'
-import { RULES, withRules } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 
@@ -17,17 +16,15 @@ export default class Log {
 interface Options extends TestNetworkOptions {
   /** One line of further declarations. */
   readonly more?: string
-  /** Whether the workflow has the rules of release 0.3.0. */
-  readonly isOld?: boolean
-  /** What the file exports as `rules`. */
-  readonly rules?: string
+  /** Makes the bundle of the workflow's file. Default: the compiler. */
+  readonly compile?: (source: string) => Promise<string>
 }
 
 /** @param body of the function, from line 4 of its file on. `https://out.test/held` answers after `release()`, and other paths never */
 export async function startFlow(
   t: TestContext,
   body: string,
-  { more = '', isOld, rules, ...options }: Options = {}
+  { more = '', compile = classCode, ...options }: Options = {}
 ) {
   const held = Promise.withResolvers<void>()
   const answer = ({ url }: Request) =>
@@ -36,14 +33,13 @@ export async function startFlow(
   const network = await createTestNetwork({ nodes: 1, n: 1, story: false, servers, ...options })
   t.after(network.close)
   const node = network.nodes[0] as TestNode
-  const deploy = async (text: string, named = rules) => {
-    const line = named ? `export const rules = '${named}';` : ''
-    const code = await classCode(`${IMPORT}; ${line}${more}
+  const deploy = async (text: string) => {
+    const code = await compile(`${IMPORT}; ${more}
     export default async function flow(input) {
       const log = comet.object('log', comet.runId)
       ${text}
     }`)
-    return node.classes.deploy('flow', { code: isOld ? withRules(code, RULES.first) : code })
+    return node.classes.deploy('flow', { code })
   }
   await node.classes.deploy('log', { code: LOG })
   await deploy(body)

@@ -6,14 +6,9 @@ import { startFlow } from './workflow-network.ts'
 test('lost waits take no signal, and leave neither a step nor a timer behind', async (t) => {
   const { network, run } = await startFlow(
     t,
-    `const wrapped = async (name) => [name, await comet.receive(name, { timeout: '1h' })]
-    const timeout = async () => { await comet.sleep('1h'); return 'late' }
-    const got = []
-    while (got.length < 4) {
-      const guarded = comet.receive('c')
-      guarded.catch(() => got.push('failed'))
-      got.push(await Promise.race([wrapped('a'), comet.receive('b').then((value) => ['b', value]), guarded, timeout(), comet.sleep('1h').then(() => 'late')]))
-    }
+    `const got = []
+    while (got.length < 4)
+      got.push(await Promise.race([comet.receive('a', { timeout: '1h' }), comet.receive('b'), comet.receive('c'), comet.sleep('1h')]))
     await comet.sleep('1d')
     return got`
   )
@@ -21,7 +16,7 @@ test('lost waits take no signal, and leave neither a step nor a timer behind', a
   for (const [value, name] of ['a', 'b', 'c', 'a'].entries()) await run.signal(name, value)
   assert.equal((await run.status()).waitsFor?.length, 1)
   await network.advance('1d')
-  assert.deepEqual(await run.result(), [['a', 0], ['b', 1], 2, ['a', 3]])
+  assert.deepEqual(await run.result(), [0, 1, 2, 3])
   assert.equal((await run.journal()).filter(({ type }) => type === 'timer').length, 1)
 })
 

@@ -85,7 +85,6 @@ export function stylesWith({ post, cleanup, signed, signal }) {
 
 const WORKFLOW = `import { stylesWith as ofPackage } from 'rentals'
 ${MODULE}
-export const rules = '0.5'
 export default async function rent(style, isOwn) {
   const post = async (name) => {
     if (!(await fetch('https://out.test/' + comet.runId, { method: 'POST', body: name })).ok) throw new Error(name + ' has failed')

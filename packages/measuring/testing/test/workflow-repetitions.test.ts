@@ -18,7 +18,7 @@ async function startCheckout(t: TestContext, status: number, nodes = 1) {
     return isFirst ? new Promise<Response>(() => {}) : new Response('wait', { status: provider.status })
   }
   const servers = { 'https://pay.test': { fetch, timeout: '5s' } }
-  return { provider, ...(await startFlow(t, CHECKOUT, { rules: '0.5', servers, nodes, n: nodes })) }
+  return { provider, ...(await startFlow(t, CHECKOUT, { servers, nodes, n: nodes })) }
 }
 
 test('a void waits for a charge whose repetition by the next leader gets 409', async (t) => {

@@ -1,6 +1,8 @@
 // Ordinary code sees the same in a replay as it did the first time, and a bad value is an error that it can catch.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RULES } from '@halley/model'
+import { under } from './released/old-workflows.ts'
 import { startFlow } from './workflow-network.ts'
 
 test('a stack has only the author’s frames, in every replay, and does not keep a fix from resuming', async (t) => {
@@ -44,7 +46,7 @@ test('what has fitted the limits once replays, and a part that exceeds them fail
       if (kind === 'steps') for (let at = 0; at < size; at++) comet.hash('a')
       await comet.sleep('1s')
     }`,
-    { limits: { instructions: 100_000, memoryBytes: 1_000_000 }, cacheLoss: 1, rules: '0.5' }
+    { limits: { instructions: 100_000, memoryBytes: 1_000_000 }, cacheLoss: 1 }
   )
   const run = (id: string, ...input: unknown[]) => node.workflow('flow', id).run(input)
   await run('a', 'instructions', 7_000, 7_000, 7_000, 7_000)
@@ -143,8 +145,8 @@ test('formatting gives English, and throws for other locales', async (t) => {
   assert.deepEqual(await run.run(1), ['1,234,567.891', '3/4/2026, 3:06:07 PM', '1,000', 'Abéz', ...REFUSED])
 })
 
-test('a run under the first rules keeps its formats, and may replace a bad progress', async (t) => {
-  const { run } = await startFlow(t, LOCALES, { isOld: true })
+test('a run under revision 1 keeps its formats, and may replace a bad progress', async (t) => {
+  const { run } = await startFlow(t, LOCALES, { compile: under(RULES.first) })
   assert.deepEqual(await run.run(null), [
     '1234567.891',
     '03/04/2026, 03:06:07 PM',

@@ -1,7 +1,9 @@
 // A cleanup that has not finished: how it is found and resumed, and when a second cancellation gives it up.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { RULES } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
+import { under } from './released/old-workflows.ts'
 import { startFlow } from './workflow-network.ts'
 
 const BANK = await classCode(`export default class Bank {
@@ -17,7 +19,7 @@ const undoing = (cleanup: string, work = '') => `const { release } = comet.objec
   try { ${work}; await comet.receive('go') } catch (error) { ${cleanup}; throw error }`
 
 async function startBank(t: TestContext, body: string, options: Parameters<typeof startFlow>[2] = {}) {
-  const flow = await startFlow(t, body, { rules: '0.5', ...options })
+  const flow = await startFlow(t, body, options)
   await flow.node.classes.deploy('bank', { code: BANK })
   const bank = (id = 'one') => flow.node.object<{ open(): void; all(): string }>('bank', id)
   const ending = async (id = 'one', after = '5s') => {
@@ -41,10 +43,10 @@ const STYLES = {
   })`
 }
 
-for (const rules of ['0.5', '0.4'])
-  test(`under ${rules}, a failed cleanup is listed, counted and resumed, and repeats no success`, async (t) => {
+for (const [kind, compile] of Object.entries({ new: classCode, stored: under(RULES.standards) }))
+  test(`in ${kind} code, a failed cleanup is listed, counted and resumed, and repeats no success`, async (t) => {
     const styles = Object.entries(STYLES).map(([name, code]) => `if (input === '${name}') { ${code} }`)
-    const { node, bank, ending, lines } = await startBank(t, undoing(styles.join('\n')), { rules })
+    const { node, bank, ending, lines } = await startBank(t, undoing(styles.join('\n')), { compile })
     for (const id of Object.keys(STYLES)) {
       const run = node.workflow('flow', id)
       await run.start(id)

@@ -1,14 +1,13 @@
-// The rules that a workflow names: how a version gets them, what those of 0.5 promise besides cleanup, and what holds under all of them.
+// The rules for races, cancellation and cleanup, and what holds under every revision of them.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { comet } from '@halley/aso'
-import { deployedSandboxLimits, HIGHEST_OBJECT_LIMITS } from '@halley/model'
-import { createSandbox } from '@halley/sandbox'
+import { RULES } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
-import { replayJournal } from '../src/trial/replay.ts'
+import { under } from './released/old-workflows.ts'
 import { startFlow } from './workflow-network.ts'
 
-// A helper that passes its arguments on compiled with release 0.3.0, and has to compile now.
+// A helper that passes its arguments on has to compile.
 type ReceiveArguments<T> = Parameters<typeof comet.receive<T>>
 void (['rating', { timeout: 1_000 }] satisfies ReceiveArguments<number>)
 
@@ -25,9 +24,9 @@ const POST = `const post = (path, signal) => fetch('https://out.test/' + path, {
   });`
 
 /** One workflow with several bodies. A run is named after its body. */
-async function startBodies(t: TestContext, bodies: Record<string, string>, rules = '0.5', limits = {}) {
+async function startBodies(t: TestContext, bodies: Record<string, string>, compile = classCode, limits = {}) {
   const cases = Object.entries(bodies).map(([name, body]) => `if (input === '${name}') { ${body} }`)
-  const flow = await startFlow(t, cases.join('\n'), { rules, limits, more: POST })
+  const flow = await startFlow(t, cases.join('\n'), { compile, limits, more: POST })
   const begin = async (name: string) => {
     const run = flow.node.workflow('flow', name)
     await run.start(name)
@@ -60,57 +59,7 @@ async function startBodies(t: TestContext, bodies: Record<string, string>, rules
   return { ...flow, begin, cancelled, outcomes }
 }
 
-test('a file without rules keeps those of the version before, a rollback restores them, and a run keeps its own', async (t) => {
-  const body = `try { await comet.receive('go') } finally { await log.add('undeclared') }`
-  const { node, network, deploy, lines } = await startFlow(t, body)
-  const begun: [id: string, rules: number][] = []
-  const expect = async (
-    { warnings = [] }: { warnings?: readonly string[] },
-    rules: number,
-    warned?: RegExp
-  ) => {
-    assert.match(warnings.join(), warned ?? /^$/)
-    begun.push([`run${begun.length}`, rules])
-    await node.workflow('flow', begun.at(-1)![0]).start(null)
-  }
-  await expect(await deploy(body), 2, /does not name its rules, so it has those of 0\.4/)
-  await expect(await deploy(body, '0.3'), 1)
-  await expect(await deploy(body), 1, /those of 0\.3, as the version before/)
-  await expect(await deploy(body, '0.5'), 3)
-  await expect(await deploy(body), 3, /those of 0\.5, as the version before/)
-  await expect(await node.classes.rollback('flow', 1), 2, /those of 0\.4/)
-  await expect(await deploy(body, '0.5'), 3)
-  await expect(await deploy(body, '0.4'), 2)
-  await expect(await deploy(body, '0.5.0'), 2, /"rules" is '0\.5\.0', and not one of '0\.3', '0\.4', '0\.5'/)
-  const numbered = await classCode('export const rules = 0.5; export default async function flow(input) {}')
-  assert.match(
-    (await node.classes.deploy('other', { code: numbered })).warnings?.join() ?? '',
-    /is the number 0\.5/
-  )
-  for (const [id, rules] of begun) {
-    const run = node.workflow('flow', id)
-    await run.cancel()
-    await network.advance('1s')
-    assert.deepEqual(
-      [(await run.journal())[0]?.rules, await lines(id)],
-      [rules, rules < 3 ? ['undeclared'] : []]
-    )
-  }
-})
-
-test('the node reads rules that the bundler has not, and resumes a run only with code for its rules', async (t) => {
-  const { node, run, deploy } = await startFlow(t, `throw new Error('early')`, { rules: '0.4' })
-  await assert.rejects(run.run(null), /early/)
-  const code = await classCode(`const named = '0.' + 5; export { named as rules }
-    export default async function flow(input) { return comet.signal.aborted }`)
-  assert.deepEqual((await node.classes.deploy('flow', { code })).warnings, [])
-  assert.equal(await node.workflow('flow', 'two').run(null), false)
-  await assert.rejects(run.resume(), { code: 'REPLAY_DIFFERS', message: /rules = '0\.4'/ })
-  await deploy('return 1')
-  assert.equal((await run.resume()).result, 1)
-})
-
-test('under 0.5, a wait ends by its AbortSignal or a lost race, and the newest gets the signal', async (t) => {
+test('a wait ends by its AbortSignal or a lost race, and the newest gets the signal', async (t) => {
   const { begin, network } = await startBodies(t, {
     aborted: `const signal = AbortSignal.timeout(100)
       const names = await Promise.all([comet.receive('a', { signal }), comet.sleep('1d', { signal })].map((wait) => wait.catch(({ name }) => name)))
@@ -133,7 +82,7 @@ test('under 0.5, a wait ends by its AbortSignal or a lost race, and the newest g
   }
 })
 
-test('under 0.5, a run ends with its function and its cleanups, and its status says what went wrong', async (t) => {
+test('a run ends with its function and its cleanups, and its status says what went wrong', async (t) => {
   const { begin, cancelled, network, lines, release } = await startBodies(t, {
     unawaited: `comet.cleanup(async () => { await comet.sleep('2d'); await log.add(await comet.receive('a')) }); return 1`,
     timer: `await delay(60_000); await log.add('work')`,
@@ -170,7 +119,7 @@ test('under 0.5, a run ends with its function and its cleanups, and its status s
     assert.equal((await cancelled(name)).cleanupError?.code, code, name)
 })
 
-test('under 0.5, a refund is made after a cancellation, or the status tells', async (t) => {
+test('a refund is made after a cancellation, or the status tells', async (t) => {
   const refund = `() => log.add('refund')`
   const [refunded, told] = ['cancelled refund clean', 'cancelled CLEANUP_ABANDONED']
   const cases: Record<string, [body: string, outcome: string]> = {
@@ -238,7 +187,7 @@ test('under 0.5, a refund is made after a cancellation, or the status tells', as
   assert.deepEqual((await statusOf('leftAtEnd')).refused, [{ kind: 'call', name: 'log/leftAtEnd add' }])
 })
 
-test('under 0.5, a run that learns of its cancellation from the signal does not complete', async (t) => {
+test('a run that learns of its cancellation from the signal does not complete', async (t) => {
   const { outcomes } = await startBodies(t, {
     flag: "let stop; comet.signal.onabort = () => { stop = true }; while (!stop) await post('held')",
     any: "const signal = AbortSignal.any([comet.signal]); while (!signal.aborted) await post('held')",
@@ -262,7 +211,7 @@ test('under 0.5, a run that learns of its cancellation from the signal does not 
   })
 })
 
-test('under 0.5, a listener keeps a run from completing only if it has made a difference', async (t) => {
+test('a listener keeps a run from completing only if it has made a difference', async (t) => {
   const flag = 'let stop = false; comet.signal.onabort = () => { stop = true }'
   const bodies = {
     sdk: `const own = new AbortController(); comet.signal.addEventListener('abort', () => own.abort())
@@ -276,7 +225,7 @@ test('under 0.5, a listener keeps a run from completing only if it has made a di
     batches: `${flag}; while (!stop) await comet.cleanup(() => post('held'))`,
     spinning: `${flag}; await post('held'); while (!stop);`
   }
-  const { node, outcomes } = await startBodies(t, bodies, '0.5', { instructions: 1_000_000 })
+  const { node, outcomes } = await startBodies(t, bodies, classCode, { instructions: 1_000_000 })
   assert.deepEqual(await outcomes(), {
     sdk: 'completed once clean',
     delay: 'completed clean',
@@ -289,7 +238,7 @@ test('under 0.5, a listener keeps a run from completing only if it has made a di
   assert.equal(await node.workflow('flow', 'delay').result(), 200)
 })
 
-test('under 0.5, a cleanup waits for earlier requests without a cancellation too', async (t) => {
+test('a cleanup waits for earlier requests without a cancellation too', async (t) => {
   const charge = `post('held').then(() => log.add('charge'))`
   const { begin, network, lines, release } = await startBodies(t, {
     refused: `await undoing(() => log.add('void'), () => Promise.all([${charge}, log.refuse()]))`,
@@ -304,7 +253,7 @@ test('under 0.5, a cleanup waits for earlier requests without a cancellation too
   assert.deepEqual(await all(), [['charge', 'void'], ['charge', 'void'], ['void']])
 })
 
-test('under 0.5, the status shows a cancellation that waits, and what a forced one leaves unanswered', async (t) => {
+test('the status shows a cancellation that waits, and what a forced one leaves unanswered', async (t) => {
   const { begin, cancelled } = await startBodies(t, {
     backoff: `await delay(60_000)`,
     forced: `await post('never')`,
@@ -325,8 +274,8 @@ test('under 0.5, the status shows a cancellation that waits, and what a forced o
   await assert.rejects((await begin('controller')).result(), /is an AbortSignal/)
 })
 
-for (const rules of ['0.3', '0.4', '0.5'])
-  test(`under ${rules}, the language is JavaScript, and the status tells of requests and children`, async (t) => {
+for (const rules of Object.values(RULES))
+  test(`under revision ${rules}, the language is JavaScript, and the status tells of requests and children`, async (t) => {
     const { begin, cancelled, node, network } = await startBodies(
       t,
       {
@@ -344,7 +293,7 @@ for (const rules of ['0.3', '0.4', '0.5'])
         parent: `return comet.workflow('flow', 'child').run('child').catch(({ code, run }) => [code, run])`,
         cleanup: `try { await comet.sleep('1d') } finally { await comet.cleanup(() => comet.workflow('flow', 'child').result()) }`
       },
-      rules
+      rules === RULES.declaredCleanup ? classCode : under(rules)
     )
     assert.deepEqual((await (await begin('kinds')).status()).result, Array(4).fill('true,true,true,false'))
     assert.deepEqual((await cancelled('stack')).progress, ['b', 'a'])
@@ -359,62 +308,6 @@ for (const rules of ['0.3', '0.4', '0.5'])
     assert.deepEqual((await parent.status()).result, ['RUN_CANCELLED', 'flow/child'])
     assert.equal(
       (await cancelled('cleanup')).cleanupError?.code,
-      rules === '0.3' ? 'CLEANUP_ABANDONED' : 'RUN_CANCELLED'
+      rules === RULES.first ? 'CLEANUP_ABANDONED' : 'RUN_CANCELLED'
     )
   })
-
-const LIMITS = { instructions: 100_000, memoryBytes: 1_000_000 }
-
-test('what fits the limits without the marks of 0.4 fits with them, and an endless loop does not', async (t) => {
-  const body = `const gate = input === 'waiting' ? comet.sleep('1s') : null
-    if (input === 'loop') for (let row = 0; row < 4_500; row++) await price(row)
-    else if (input === 'endless') for (;;) await price(1)
-    else await Promise.all(Array.from({ length: 450 }, async (_, row) => price(row, await gate)))
-    return input`
-  const more = 'const price = async (row) => row * 2;'
-  const { node, deploy } = await startFlow(t, body, { limits: LIMITS, more })
-  for (const rules of ['0.3', '0.4', '0.5']) {
-    await deploy(body, rules)
-    for (const shape of ['batch', 'waiting', 'loop'])
-      assert.equal(await node.workflow('flow', `${shape}-${rules}`).run(shape), shape)
-    await assert.rejects(node.workflow('flow', `endless-${rules}`).run('endless'), { code: /_EXCEEDED$/ })
-  }
-})
-
-test('a turn that takes several events answers requests meanwhile, and its function notices nothing', async (t) => {
-  const code = await classCode(`export const rules = '0.4'
-    export default async function flow() {
-      const seen = []
-      const draw = async (name) => {
-        for (let row = 0; row < 1_000; row++) {
-          await (async () => row)()
-          if (row % 250 === 0) seen.push([name, Math.random(), crypto.randomUUID(), Date.now()])
-        }
-      }
-      await Promise.all([draw('a'), draw('b')])
-      await comet.object('log', comet.runId).add(seen)
-      return comet.receive('early')
-    }`)
-  const { node, network, lines } = await startFlow(t, '', { limits: LIMITS })
-  await node.classes.deploy('long', { code })
-  const [run, cancelled] = [node.workflow('long', 'one'), node.workflow('long', 'two')]
-  await run.start()
-  const { state, steps } = await run.status()
-  assert.deepEqual([state, steps], ['running', 0])
-  await run.signal('early', 7)
-  await cancelled.start()
-  await cancelled.cancel()
-  await network.advance('10s')
-  assert.deepEqual(
-    [await run.result(), (await cancelled.status()).state, await lines('two')],
-    [7, 'cancelled', []]
-  )
-
-  // A replay compares the digest of `seen`. With the highest limits, it makes no pause.
-  for (const limits of [HIGHEST_OBJECT_LIMITS, { ...HIGHEST_OBJECT_LIMITS, ...LIMITS }]) {
-    const sandbox = await createSandbox({ workers: 0, deployedLimits: deployedSandboxLimits(limits) })
-    t.after(() => sandbox.close())
-    const last = (await Array.fromAsync(replayJournal(sandbox, code, 'long/one', await run.journal()))).at(-1)
-    assert.deepEqual(last?.failed ?? last?.end, { state: 'completed', result: 7 })
-  }
-})

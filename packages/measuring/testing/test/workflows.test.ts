@@ -230,10 +230,7 @@ test('a failed run can retry its last step, which the fixed code may change', as
 test('a method that waits is pointed to workflows', async (t) => {
   const method = (body: string) => classCode(`${IMPORT}export default class A { async m() { ${body} } }`)
   const pointer = { message: /docs\/build\/workflows\.md/ }
-  const warningsOf = async (body: string) =>
-    warningsIn(await method(body))
-      .map(({ message }) => message)
-      .join()
+  const warningsOf = async (body: string) => warningsIn(await method(body)).join()
   for (const body of [
     "return (await comet.webhook('pay')).status",
     "if (await comet.send('a/b').m()) this.n = 1",
@@ -350,16 +347,18 @@ test('cancelling throws at the current await, and lets the run clean up', async 
   const { node, network, ledger } = await start(
     t,
     `try {
-      if (input === 'timer') await new Promise((resolve) => setTimeout(resolve, 1e9))
+      if (input === 'sleep') await comet.sleep('1d')
       else if (input === 'failed') throw new Error('a bug')
       else await comet.receive('go')
       await ledger.add('too late')
     } finally {
-      await ledger.add('cleaned ' + input)
-      if (input === 'stubborn') await new Promise((resolve) => setTimeout(resolve, 1e9))
+      await comet.cleanup(async () => {
+        await ledger.add('cleaned ' + input)
+        if (input === 'stubborn') await new Promise((resolve) => setTimeout(resolve, 1e9))
+      })
     }`
   )
-  for (const id of ['signal', 'timer', 'failed', 'stubborn']) {
+  for (const id of ['signal', 'sleep', 'failed', 'stubborn']) {
     const run = node.workflow('flow', id)
     await run.start(id)
     await network.advance('1s')
@@ -371,7 +370,7 @@ test('cancelling throws at the current await, and lets the run clean up', async 
   }
   assert.deepEqual(await ledger.all(), [
     'cleaned signal',
-    'cleaned timer',
+    'cleaned sleep',
     'cleaned failed',
     'cleaned stubborn'
   ])
@@ -390,7 +389,7 @@ test('bad code fails its own run with a clear error, and other runs continue', a
     if (input === 'IMPURE') comet.rows.get('a')
     return 'fine'`,
     '',
-    { limits: { instructions: 1_000_000 } }
+    { limits: { instructions: 10_000_000 } }
   )
   const codes =
     'INSTRUCTIONS_EXCEEDED PROMISE_PENDING STEPS_PENDING VALUE_INVALID VALUE_TOO_LARGE DURATION_INVALID IMPURE'
@@ -450,9 +449,9 @@ test('cancelling ends the retries of a request, but not the requests that clean 
     t,
     `try {
       for (let attempt = 0; attempt < 3; attempt++)
-        await fetch('https://api.test/work').catch(() => new Promise((resolve) => setTimeout(resolve, 500)))
+        await fetch('https://api.test/work', { signal: comet.signal }).catch(() => new Promise((resolve) => setTimeout(resolve, 500)))
     } finally {
-      await fetch('https://api.test/undo')
+      await comet.cleanup(() => fetch('https://api.test/undo'))
     }`,
     '',
     { servers: { 'https://api.test': fetch } }

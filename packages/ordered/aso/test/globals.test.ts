@@ -1,8 +1,7 @@
 // Which globals a bundle asks the sandbox for, and what packages may do while they start.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { runInNewContext } from 'node:vm'
-import { isBundle, RULES, workflowUnder } from '@halley/model'
+import { isBundle } from '@halley/model'
 import { bundled, failed, run, succeeded } from './support.ts'
 
 it('a bundle asks only for what it may use', async (t) => {
@@ -76,7 +75,7 @@ it('signals and disposal behave as in Node.js', async (t) => {
   assert.deepEqual(reply, await new Function(`return (async () => { ${body} })()`)())
 })
 
-it('a listener that throws stops no other, except in a bundle of an earlier release', async (t) => {
+it('a listener that throws stops no other, except in a stored bundle without the group dom', async (t) => {
   const code = await bundled(t, {
     'a.js': `export default class { a() {
       const seen = [], controller = new AbortController(), { signal } = controller
@@ -116,24 +115,5 @@ it('a refusal names the package that the author has imported', async (t) => {
       'node_modules/deep/a.wasm': ''
     }
     await assert.rejects(bundled(t, files), { code: 'CODE_INVALID', message: reason })
-  }
-})
-
-it('a workflow under earlier rules brings comet.cleanup to a release that lacks it', async (t) => {
-  for (const head of ['', "import { comet } from 'halley-dht/object'"]) {
-    const code = await bundled(t, {
-      'a.js': `${head}\nexport const rules = '0.3'\nexport default async () => comet.cleanup(() => comet.runId)`
-    })
-    const load = (text: string) => {
-      let main = async (): Promise<unknown> => undefined
-      const engine = {
-        comet: Object.freeze({ runId: 'one' }),
-        define: (given: typeof main) => (main = given)
-      }
-      runInNewContext(text.replace(/export\{.*?\};/, ''), { [Symbol.for('halley.run')]: engine })
-      return main
-    }
-    assert.equal(await load(code)(), 'one')
-    assert.throws(() => load(workflowUnder(code, RULES.declaredCleanup)), /needs Halley 0.5.0/)
   }
 })

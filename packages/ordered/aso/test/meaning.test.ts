@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { warningsIn } from '@halley/model'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readObject } from '../src/index.ts'
 import { bundled, failed, instanceOf, run, succeeded, warningsOf, write } from './support.ts'
@@ -20,7 +19,6 @@ async function check(t: TestContext, files: Record<string, string>, expected: un
 const ORDER = `class Line { total = this.count * 2; constructor(public count: number) {} }
   export default class Order { #n = 2; run() { return String(new Line(this.#n).total) }
     fail() { throw new Error('no') } }`
-const ASSIGNED = /^the fields in a\.ts are now assigned/
 
 it('fields follow tsconfig.json, however it is written', async (t) => {
   const old = settings({ target: 'ES2020' })
@@ -42,8 +40,8 @@ it('fields follow tsconfig.json, however it is written', async (t) => {
       )
     }
   ])
-    await check(t, { 'src/a.ts': ORDER, ...files }, '4', ASSIGNED)
-  const code = await check(t, { 'a.ts': ORDER, 'tsconfig.json': old }, '4', ASSIGNED)
+    await check(t, { 'src/a.ts': ORDER, ...files }, '4')
+  const code = await check(t, { 'a.ts': ORDER, 'tsconfig.json': old }, '4')
   const { file, line } = failed(await (await instanceOf(code)).attempt('fail'))
   assert.deepEqual([file, line], ['a.ts', 3])
   await check(
@@ -52,7 +50,7 @@ it('fields follow tsconfig.json, however it is written', async (t) => {
     'NaN'
   )
   const compiler = { 'node_modules/typescript/package.json': '{ "version": "5.9.2" }' }
-  await check(t, { 'a.ts': ORDER, 'tsconfig.json': '{}', ...compiler }, '4', ASSIGNED)
+  await check(t, { 'a.ts': ORDER, 'tsconfig.json': '{}', ...compiler }, '4')
   await check(t, { 'src/a.ts': ORDER, 'src/tsconfig.json': '', 'tsconfig.json': old }, 'NaN')
   await check(
     t,
@@ -90,15 +88,14 @@ it('decorators are of the kind that tsconfig.json names', async (t) => {
   await check(
     t,
     { 'a.ts': text('@note a?: 1'), 'tsconfig.json': tsconfig },
-    ['Desk', 'number', 'object'],
-    /experimentalDecorators/
+    ['Desk', 'number', 'object']
   )
   const inJavaScript = {
     'a.js':
       'let seen\nconst note = (_, name) => { seen = name }\nexport default class { @note run() { return seen } }',
     'tsconfig.json': settings({ experimentalDecorators: true, allowJs: true })
   }
-  await check(t, inJavaScript, 'run', /experimentalDecorators/)
+  await check(t, inJavaScript, 'run')
   const reading = {
     'a.ts': `${text('')}\nseen.push(Reflect.getMetadata?.('design:type', Desk))`,
     'tsconfig.json': tsconfig
@@ -114,7 +111,7 @@ it('verbatimModuleSyntax runs a module whose names are unused', async (t) => {
     'all.ts': 'export const all: string[] = []',
     'tsconfig.json': settings({ verbatimModuleSyntax: true })
   }
-  await check(t, files, ['b'], /^the bundle now runs "\.\/b\.ts" for a\.ts/)
+  await check(t, files, ['b'])
   await check(t, { ...files, 'b.ts': 'export type B = 1' }, [])
   await check(t, { ...files, 'b.ts': "import 'node:fs'" }, [], /^the bundle cannot run "\.\/b\.ts"/)
 })
@@ -145,7 +142,6 @@ it('names, JSON and modules that wait are as in Node.js', async (t) => {
   const code = await readObject(main)
   const { default: Seats } = await import(pathToFileURL(main).href)
   assert.deepEqual(await (await instanceOf(code)).call('run'), new Seats().run())
-  assert.ok(warningsIn(code).some(({ message }) => /no longer begins with _/.test(message)))
 })
 
 it('the default import of compiled CommonJS works as written for Node.js, and as written for bundlers', async (t) => {
@@ -214,12 +210,7 @@ it('a package is bundled in the build that runs without a DOM and without Node.j
       ...builds,
       'node_modules/p/package.json': JSON.stringify({ name: 'p', ...manifest })
     }
-    await check(
-      t,
-      files,
-      expected,
-      expected === 'web' ? /^$/ : /^"p" is no longer bundled in its build for web pages/
-    )
+    await check(t, files, expected)
   }
 })
 
@@ -229,10 +220,7 @@ const usesOld = (body: string, path = 'old.cjs') => ({
 })
 
 it('CommonJS that relies on sloppy mode is named', async (t) => {
-  const warningOf = async (body: string, path?: string) =>
-    warningsIn(await bundled(t, usesOld(body, path)))
-      .map(({ message }) => message)
-      .join('\n')
+  const warningOf = async (body: string, path?: string) => warningsOf(await bundled(t, usesOld(body, path)))
   for (const [body, expected] of [
     ['total = a; for (i in a); [x, { y }] = a', /^old\.cjs is CommonJS .* undeclared i, total, x, y throws$/],
     ['a = 2; return arguments[0]', /do not change together$/],

@@ -28,9 +28,7 @@ export function bundled(t: TestContext, files: Files): Promise<string> {
 
 /** One on each line. */
 export function warningsOf(code: string): string {
-  return warningsIn(code)
-    .map(({ message }) => message)
-    .join('\n')
+  return warningsIn(code).join('\n')
 }
 
 export function run(code: string, event: Partial<SandboxEvent>, state: Value = {}): Promise<Outcome> {

@@ -18,7 +18,7 @@ async function check(t: TestContext, files: Record<string, string>, expected: st
   assert.equal(methods.map(({ name }) => name).join(' '), expected, Object.keys(files).join())
   assert.match(
     warningsIn(code)
-      .map(({ message }) => message)
+      .map((message) => message)
       .join('\n'),
     warning
   )

@@ -25,7 +25,7 @@ export interface PageFile {
   readonly pieces: readonly string[]
 }
 
-/** The file that holds a page's `PageSettings` as JSON. As an ordinary file of the page, it is stored and kept by nodes of 0.3.0 too. */
+/** The file that holds a page's `PageSettings` as JSON. It is stored like any other file of the page. */
 export const PAGE_SETTINGS_FILE = '.halley/page.json'
 
 export interface PageSettings {

@@ -252,8 +252,7 @@ test('runs are started, followed and operated', async (t) => {
     await deployed('bank.js', "export default class Bank {\n release() { throw new Error('a bug') } }")
     await deployed(
       'sale.js',
-      `export const rules = '0.5'
-      export default async function sale() {
+      `export default async function sale() {
         await comet.receive('go').finally(() => comet.cleanup(() => comet.object('bank', 'a').release()))
       }`
     )
@@ -276,8 +275,7 @@ test('runs are started, followed and operated', async (t) => {
 
     await deployed(
       'sale.js',
-      `export const rules = '0.5'
-      export default async function sale(isCaught) {
+      `export default async function sale(isCaught) {
         await comet.cleanup(() => null.refund).catch((error) => { if (!isCaught) throw error })
       }`
     )
@@ -295,7 +293,7 @@ test('runs are started, followed and operated', async (t) => {
 
     await deployed(
       'lease.js',
-      `export const rules = '0.5', retention = '1s'
+      `export const retention = '1s'
       export default async function lease(isFirst) {
         await (isFirst ? comet.cleanup(() => null.refund) : comet.receive('go'))
       }`

@@ -99,7 +99,7 @@ test('any HTML gives a base that is a plain path', async () => {
   )
 })
 
-test('each file is stored at its address, where a node of 0.3.0 looks for it', () => {
+test('each file is stored at its address', () => {
   const pathsOf = (files: Record<string, string>, base?: string) => {
     const built = new Map(Object.entries(files).map(([path, text]) => [path, Buffer.from(text)]))
     return [...layOut(built, base, []).contents.keys()].sort()
@@ -108,9 +108,7 @@ test('each file is stored at its address, where a node of 0.3.0 looks for it', (
   assert.deepEqual(pathsOf({ '200.html': '' }), ['200.html', 'index.html'])
   assert.deepEqual(pathsOf({ 'index.html': '', '404.html': '', _headers: '' }, 'game/'), [
     '.halley/page.json',
-    '404.html',
     'game/404.html',
-    'game/index.html',
-    'index.html'
+    'game/index.html'
   ])
 })

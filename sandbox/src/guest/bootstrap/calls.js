@@ -84,7 +84,7 @@ export const callMethods = {
   },
   lookup(other, options) {
     if (options) {
-      // Code from before 0.6.0 may pass anything here, even what is no value.
+      // Stored code may pass anything here, even what is no value.
       const payload = options.unreachable === true ? { unreachable: true } : undefined
       return ask('lookup', other === undefined ? key : other, undefined, undefined, payload)
     }

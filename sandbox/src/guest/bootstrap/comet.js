@@ -54,7 +54,7 @@ const onlyInWorkflow = () => {
 
 const noReads = () => {
   throw new Failure(
-    'comet.object exists only in a workflow, and in a class that was deployed with 0.4.0 or later and takes it from "comet" by that name (docs/build/reads.md)'
+    'comet.object exists only in a workflow, and in a class that takes it from "comet" by that name; if this class does, deploy it again (docs/build/reads.md)'
   )
 }
 

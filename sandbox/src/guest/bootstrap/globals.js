@@ -75,8 +75,8 @@ const services = /** @type {Services} */ ({
 /**
  * Runs one script, before the object's code, and makes each property of its result a global.
  * @param {(services: Services) => Record<PropertyKey, unknown>} install the script
- * @param {number} rules the compatibility level that the object's code declares (packages/dht/model/src/rules.ts). Scripts import it, so that code for
- * an earlier release of Halley keeps that release's behaviour
+ * @param {number} rules the revision that the object's code declares (packages/dht/model/src/rules.ts).
+ * Scripts import it, so that stored code keeps its behaviour
  */
 export const provide = (install, rules) => {
   const globals = install({ ...services, rules })

@@ -15,8 +15,9 @@ const momentOf = (date) => {
 }
 
 /**
- * Of the code that must be pure, only a merge may use timers. Up to 0.8.0 it could not, so it may catch the error of a helper that clears a timer, and then
- * sets it from the clock. That helper now fails halfway, and must neither leave the timer cleared nor end the merge.
+ * Of the code that must be pure, only a merge may use timers. A stored merge may catch the error of a helper
+ * that clears a timer and then sets it from the clock. That helper fails halfway, and must neither leave the
+ * timer cleared nor end the merge.
  * @param {string} call
  */
 const beginPure = (call) => {

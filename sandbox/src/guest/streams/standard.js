@@ -5,7 +5,7 @@ import { share } from '../host.js'
 for (const { prototype } of [ReadableStream, WritableStream, TransformStream])
   Object.defineProperty(prototype, 'toJSON', { value: () => ({}), writable: true, configurable: true })
 
-// Node.js and release 0.3.0 take a string, which the library refuses.
+// Node.js and the small streams take a string, which the library refuses.
 const { from } = ReadableStream
 ReadableStream.from = (items) => from(typeof items === 'string' ? Object(items) : items)
 

@@ -21,7 +21,7 @@ class TextDecoderStream extends TransformStream {
   /** @param {string} [label] @param {object} [options] */
   constructor(label, options) {
     const decoder = new TextDecoder(label, options)
-    // The decoder takes undefined for no bytes, and refuses null. Only the rules of Halley 0.3.0 (revision 1) allow an undefined chunk.
+    // The decoder takes undefined for no bytes, and refuses null. Only revision 1 allows an undefined chunk.
     const missing = rules > 1 ? null : undefined
     super(
       converting((chunk = missing, stream) => (stream ? decoder.decode(chunk, { stream }) : decoder.decode()))

@@ -21,7 +21,7 @@ export const HASHES = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']
 export const FORMATS = ['raw', 'spki', 'pkcs8', 'jwk']
 export const AES_BITS = [128, 192, 256]
 
-/** False under the rules of Halley 0.3.0, which lack the standard DOMException. Some errors then keep the wrong classes that they had there. */
+/** False under revision 1 of the rules, which lacks DOMException. Some errors then have other classes. */
 export const isStandard = DOMException !== undefined
 
 /** @param {string[]} known @param {unknown} given */

@@ -13,7 +13,7 @@ const refuse = (what) => {
   throw failure('DataCloneError', what + ' cannot be cloned')
 }
 
-/** Refuses a detached buffer, except under the rules of Halley 0.3.0, where `DOMException` is undefined. @param {ArrayBuffer} buffer */
+/** Refuses a detached buffer, except under revision 1 of the rules. @param {ArrayBuffer} buffer */
 const attached = (buffer) => (DOMException && buffer.detached ? refuse('a detached ArrayBuffer') : buffer)
 
 /**

@@ -1,7 +1,7 @@
 // `DOMException`, as Web IDL defines it. The later scripts throw it through `failure`, and scope.js makes it a global.
 import { share } from '../host.js'
 
-/** The legacy codes, from 1 on: the constant of each, and the name of its exception, if that is still in use. */
+/** The numeric codes, from 1 on: the constant of each, and the name of its exception, if that is in use. */
 const CODES = [
   ['INDEX_SIZE_ERR', 'IndexSizeError'],
   ['DOMSTRING_SIZE_ERR'],
@@ -43,7 +43,8 @@ const attributesOf = (exception) => {
 }
 
 /**
- * The standard's attributes are read-only, but programs for earlier releases of Halley assign to those of caught errors, and of their own subclasses.
+ * The standard's attributes are read-only, but stored code assigns to those of caught errors, and of its own
+ * subclasses.
  * @template {object} Exception @param {Exception} exception @param {readonly (typeof ATTRIBUTES)[number][]} names
  */
 const makeWritable = (exception, names) => {

@@ -6,11 +6,11 @@ import { DOMException, isLoading } from '../host.js'
 const hide = (object, name, value) =>
   Object.defineProperty(object, name, { value, writable: true, configurable: true })
 
-/** Under the first rules, those of Halley 0.3.0, the other scripts throw ordinary errors with these names. */
+/** Under revision 1 of the rules, the other scripts throw ordinary errors with these names. */
 const NAMES =
   /^(?:Abort|Data|DataClone|InvalidAccess|InvalidCharacter|NotSupported|Operation|QuotaExceeded|Syntax|TypeMismatch)Error$/
 
-/** The DOMException of the first rules. */
+/** The DOMException of revision 1. */
 const FirstException = class DOMException extends Error {
   /** @override @param {Error} value */
   static [Symbol.hasInstance](value) {

@@ -1,6 +1,6 @@
 // The steps of a workflow that go through the run's outbox: calls of instances, of query functions and of other runs, and the requests of `fetch`.
 // `real` is the `comet` of the run's own instance (values.js).
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// `rules` is the run's revision of the rules (policy.js).
 //
 //   context  of `send` and `abort`: the step's number, which returns with the answer
 //   Context  what the policy, the code for cancellation under the run's rules, knows of the code that asks for a step

@@ -1,5 +1,5 @@
 // The `comet` that a workflow's function gets, and the changes to other globals that keep the function deterministic.
-// `real` is the `comet` of the run's own instance (values.js). `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5'.
+// `real` is the `comet` of the run's own instance (values.js). `rules` is the run's revision of the rules.
 // `policy` is the code for races and cancellation under those rules (policy.js).
 import { log, rules } from '../host.js'
 import { remoteInstance, remoteQueries, remoteRun } from './calls.js'
@@ -28,7 +28,7 @@ const members = {
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
   ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
   ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
-  // Rules before 0.5 ignore declared cleanup, so there the task is just run. A helper that calls `comet.cleanup` thus works under all rules.
+  // Revisions 1 and 2 ignore declared cleanup, so there the task is just run.
   cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
   get signal() {
     return rules < 3 ? undefined : currentSignal()

@@ -93,7 +93,11 @@ const abortSignal = ({ value, index, isMuted }) => {
   }
 }
 
-/** The same for a bundle of 0.5.0, where only a read of the signal's own `aborted` counts, even in a listener. @param {Entry<Cancel>} entry */
+/**
+ * The same for a stored bundle without the group `dom`. There, only a read of the signal's own `aborted`
+ * counts, even in a listener.
+ * @param {Entry<Cancel>} entry
+ */
 const abortEarlierSignal = ({ value }) => {
   let isAborted = false
   Object.defineProperty(cancellation, 'aborted', {
@@ -160,7 +164,8 @@ const countedWait = (begin) => {
   return Object.defineProperty(promise, 'constructor', { get })
 }
 
-// Wraps `Promise.race` and `Promise.any`, so that a decided race releases the waits in it. This file also loads under earlier rules, and must not then.
+// Wraps `Promise.race` and `Promise.any`, so that a decided race releases the waits in it.
+// This file also loads under revisions 1 and 2, and must not wrap them there.
 for (const name of rules < 3 ? [] : /** @type {const} */ (['race', 'any'])) {
   /** @type {(items: unknown[]) => Promise<unknown>} */
   const native = Promise[name]

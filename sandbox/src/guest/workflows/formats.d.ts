@@ -1,5 +1,6 @@
-// What a run of a workflow stores: its state, and the entries of its journal. Runs outlive releases of Halley, so a field keeps its name and its meaning
-// for ever, and a new field must be optional. Times are milliseconds since 1970. "The first rules" are those of Halley 0.3.0.
+// What a run of a workflow stores: its state, and the entries of its journal. Runs outlive upgrades, so a
+// field keeps its name and its meaning for ever, and a new field must be optional.
+// Times are milliseconds since 1970.
 // An entry is one input of the run. The heap is the interpreter's memory, with the suspended function. Cleanup is code that may begin steps after a cancellation.
 
 /** The state of a run's instance. */
@@ -8,13 +9,13 @@ export interface Run {
   state: 'running' | 'waiting' | 'completed' | 'failed' | 'cancelled'
   /** Who has started the run. */
   caller: Starter
-  /** If that was another run: the index of the start entry of its journal at the time. Absent under the first rules. */
+  /** If that was another run: the index of the start entry of its journal at the time. Absent under revision 1. */
   callerRound?: number
   /** The version of the code. The node writes it (packages/dht/objects/src/events/runs.ts). */
   version?: number
   /**
-   * The revision of the rules that the journal follows (packages/dht/model/src/rules.ts). The node loads the code under it. Release 0.3.0 writes
-   * none, and neither has a run that is restarting.
+   * The revision of the rules that the journal follows (packages/dht/model/src/rules.ts).
+   * The node loads the code under it. Absent while the run is restarting, and otherwise 1 if absent.
    */
   rules?: number
   startedAt: number
@@ -33,9 +34,9 @@ export interface Run {
   error?: CodedFailure & Place
   /** The message of the cancellation, from the moment when it is requested. */
   cancellation?: string
-  /** When it was requested. Release 0.3.0 writes none. */
+  /** When it was requested. A stored run may lack it. */
   cancelledAt?: number
-  /** The value of `sent` at that time. Releases up to 0.5.0 write none, and record no input once a cancelled run has ended. */
+  /** The value of `sent` at that time. A stored run that lacks it has recorded no input after its end. */
   sentAtCancellation?: number
   /** The cancellation still waits for the steps that were in flight. */
   isSettling?: true
@@ -57,7 +58,7 @@ export interface Run {
   isInCleanup?: true
   /** A cleanup has failed before the latest entry that the function has seen. */
   hasFailedEarlier?: true
-  /** Equals `endedAt` if the retention is over, and the run stays only for its `cleanupError`. A flag would outlive a resume by release 0.6.0. */
+  /** Equals `endedAt` if the retention is over, and the run stays only for its `cleanupError`. */
   expiredEnd?: number
   /** The first few steps that the cancellation has kept from beginning. */
   refused?: Pick<Step, 'kind' | 'name'>[]
@@ -184,7 +185,7 @@ export interface Cancel extends Content {
   type: 'cancel'
   /** The listeners of `comet.signal` have made no difference, so a replay leaves them out. */
   isMuted?: true
-  /** The run's `sent` at that time. Release 0.3.0 writes none. */
+  /** The run's `sent` at that time. A stored entry may lack it. */
   sent?: number
   /** The message. */
   value: string

@@ -1,8 +1,8 @@
 // Tells a run's own failed cleanup from that of an expired run with the same id. Programs refund by hand if a run has a `cleanupError`, so they must get
 // only its own. The expired run's failure has to keep the id listed, though.
 //
-// Deployed indexes and nodes of 0.7.0 look for both in the stored `cleanupError`. So that field has the run's own failure, or else the inherited one.
-// The latter is known by the beginning of its message, which is the only mark that 0.7.0 writes.
+// Deployed indexes look for both in the stored `cleanupError`. So that field has the run's own failure, or
+// else the inherited one, which is known by the beginning of its message.
 /** @import { Run } from './formats.js' */
 import { shortened } from './values.js'
 

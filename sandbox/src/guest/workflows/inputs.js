@@ -2,7 +2,7 @@
 // same entries make it begin the same steps.
 // Stored journals depend on the order in which this file and those that it calls deliver outcomes, timers and signals, and on the number of promise jobs
 // between them.
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// `rules` is the run's revision of the rules (policy.js).
 //
 //   entry   one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
 //   turn    one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again

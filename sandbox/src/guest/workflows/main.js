@@ -3,10 +3,11 @@
 //
 //   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   cancellation    declared-rules.js and cleanups.js, or first-rules.js or marked/            what they share: policy.js
+//   cancellation    declared-rules.js and cleanups.js, or ../old-data for stored code   what they share: policy.js
 //
 // An entry is one input in the run's journal. The heap is the interpreter's memory, with the suspended function; the node caches it between events.
 // `rules` is the run's revision of the rules, from 1. It chooses the policy: the code for races and cancellation.
+// biome-ignore-all assist/source/organizeImports: the modules run in this order, and some patch `Promise`
 /** @import { Entry, NoRun, Outcome, Run, Start } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { events, log, rules } from '../host.js'
@@ -16,10 +17,10 @@ import { declaredPolicy, noteFailure } from './declared-rules.js'
 import { setWorkflow, workflow } from './definition.js'
 import { notify } from './dispatch.js'
 import { execution } from './execution.js'
-import { firstPolicy } from './first-rules.js'
+import { firstPolicy } from '../old-data/first-rules.js'
 import { readEntry } from './journal.js'
-import { marks } from './marked/promises.js'
-import { markedPolicy } from './marked/rules.js'
+import { marks } from '../old-data/marked/promises.js'
+import { markedPolicy } from '../old-data/marked/rules.js'
 import { callMethod } from './methods.js'
 import { policy, setPolicy } from './policy.js'
 import { replayExported } from './replay.js'
@@ -59,7 +60,6 @@ const description = () => ({
   ordered: true,
   isWorkflow: true,
   ...(workflow.rules && { rules: workflow.rules }),
-  ...(workflow.unknownRules && { unknownRules: workflow.unknownRules }),
   methods: [
     { name: 'start', parameters: workflow.signature[0] },
     { name: 'signal', parameters: ['name: string', 'value?: unknown'] },

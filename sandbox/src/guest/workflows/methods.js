@@ -1,5 +1,5 @@
 // The methods of a workflow's run, such as `start` and `cancel`, which clients, operators and other objects call, and who may call each
-// (docs/build/workflows.md). `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// (docs/build/workflows.md). `rules` is the run's revision of the rules (policy.js).
 //
 //   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
 //   round    the part of a run between two restarts, named by the index of its start entry. The first is 0
@@ -11,8 +11,9 @@
 /** @import { NoRun, Outcome, Run, Starter } from './formats.js' */
 /** @import { ExportedEntry } from './replay.js' */
 import { rules } from '../host.js'
+import { RULE_NAMES } from '../old-data/rule-names.js'
 import { workflowComet } from './comet.js'
-import { RULE_NAMES, workflow } from './definition.js'
+import { workflow } from './definition.js'
 import { outcomeOf } from './dispatch.js'
 import { inheritedFailure, unlessInherited } from './inheritance.js'
 import { readEffects, readEntry } from './journal.js'
@@ -95,10 +96,7 @@ const startRun = (instance, caller, args, callerRound) => {
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
   if (instance.state !== undefined && !hasExpired(instance)) return { isNew: false }
   if (instance.state === undefined && workflow.rules === 3 && rules < 3)
-    refuse(
-      'CODE_INVALID',
-      `an earlier release has deployed ${workflow.name}, and has ignored its rules; deploy it again`
-    )
+    refuse('CODE_INVALID', `${workflow.name} is stored under other rules than it names; deploy it again`)
   /** @type {Run} */
   const initial = {
     state: 'running',
@@ -210,7 +208,7 @@ const PUBLIC = {
     run.cancellation = shortened(`the run was cancelled${reason ? `: ${reason}` : ''}`)
     run.cancelledAt = Date.now()
     run.sentAtCancellation = run.sent
-    // A failed run runs no cleanup, so its error stays in the status. Earlier rules drop it.
+    // A failed run runs no cleanup, so its error stays in the status. Revisions 1 and 2 drop it.
     const error = rules < 3 ? undefined : (unlessInherited(run.cleanupError) ?? run.error)
     if (hasEnded(run)) endRun(run, { state: 'cancelled', error })
     else if (isForced) abandon(run)
@@ -234,11 +232,11 @@ const PUBLIC = {
     const hasCleanupFailed = unlessInherited(run.cleanupError) !== undefined
     // Programs resume every run that is listed, so this is no error. But a cleanup that has succeeded must not run again.
     if (run.state === 'cancelled' && !hasCleanupFailed) return statusOf(run)
-    // Code for 0.4 is exempt, because its runs begin under the first rules while a member runs 0.3.0.
+    // A stored run of revision 1 may have begun with code for revision 2, which runs under both.
     if (workflow.rules !== undefined && workflow.rules !== rules && !(workflow.rules === 2 && rules === 1))
       refuse(
         'REPLAY_DIFFERS',
-        `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code names others; deploy code with the run's rules to resume it`
+        `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code has others, which could skip its cleanup; to resume it, roll back to a version with the run's rules, or deploy a fix that names them with the halley that has compiled that version`
       )
     // After an earlier failure of a cleanup, the last outcome may be that of a refund which has succeeded.
     const reopen = run.cancellation || run.hasFailedEarlier ? reopenCleanup : reopenFailed

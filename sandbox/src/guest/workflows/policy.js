@@ -1,8 +1,8 @@
 // The interface to what differs between the revisions of the workflow rules: races, cancellation, and when a run ends. main.js chooses one policy:
 //
-//   first-rules.js     rules = '0.3'
-//   marked/rules.js    rules = '0.4'
-//   declared-rules.js  rules = '0.5'
+//   declared-rules.js            revision 3, which all new code has
+//   ../old-data/marked/rules.js  revision 2, for stored code
+//   ../old-data/first-rules.js   revision 1, for stored code
 //
 // The rest of the engine calls the hooks of `Policy`, and needs these terms:
 //

@@ -50,7 +50,7 @@ const insteadOf = (before, step) => {
 }
 
 /**
- * A stack has the lines of the code, which a fix moves, and release 0.3.0 put its own frames into it. So content with a stack is not compared.
+ * A stack has the lines of the code, which a fix moves. So content with a stack is not compared.
  * @param {Step} before @param {Step | undefined} step
  */
 const isSameStep = (before, step) =>
@@ -92,7 +92,7 @@ const checkRetry = (run, { step: id, error }) => {
     differs(`step ${id} cannot be retried, because the code has read a part of its response`)
   if (!step || !run.cancellation || !stepsToRetry(run).includes(id)) return
   if (!error && step.kind !== 'fetch') differs(`step ${id} cannot be retried, because it has succeeded`)
-  // Under the first rules, a cancellation ends every other step by itself.
+  // Under revision 1, a cancellation ends every other step by itself.
   if (rules > 1 && !step.isCleanup)
     differs(`step ${id} cannot be retried, because the run is cancelled, and that step is not cleanup`)
 }

@@ -1,6 +1,7 @@
 // Checks what a workflow's run reports in its status: its progress and its result. For a value that cannot be stored, the node would fail the whole event,
 // which no code can catch. Errors, as in what `Promise.allSettled` returns, become plain objects.
-// `rules` is the run's revision of the rules, where 1 is that of release 0.3.0. `execution` has what the function has reported so far (execution.js).
+// `rules` is the run's revision of the rules.
+// `execution` has what the function has reported so far (execution.js).
 import { log, rules } from '../host.js'
 import { execution } from './execution.js'
 import { coded, measure, shortened } from './values.js'
@@ -89,7 +90,10 @@ const storable = (value, name) => {
   return { copy, hasErrors }
 }
 
-/** `comet.progress`. Under the rules of 0.3.0 it does not throw, because a later call may yet replace the value. @param {unknown} value */
+/**
+ * `comet.progress`. Under revision 1 it does not throw, because a later call may yet replace the value.
+ * @param {unknown} value
+ */
 export const setProgress = (value) => {
   if (rules > 1 && value !== undefined) storable(value, 'the progress')
   execution.progress = value

@@ -18,7 +18,7 @@ const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry
 /**
  * Moves the entry on which the run has failed to the present. Otherwise a sleep that fixed code begins there might be over at once.
  * The entry keeps its time if it began steps, whose content may include the time; if moving it would fire a timeout ahead of a signal that came in time;
- * and under the rules of 0.3.0.
+ * and under revision 1.
  * @param {Run} run @param {number} index
  */
 const moveToPresent = (run, index) => {
@@ -59,10 +59,7 @@ export const reopenCleanup = (run, isRetry) => {
   const hasFunctionEnded =
     !run.cancellation || (readEffects(run.entries - 1).isEnd && run.done === run.entries)
   if (run.sentAtCancellation === undefined && !hasFunctionEnded)
-    refuse(
-      'REPLAY_DIFFERS',
-      'an earlier release of Halley has ended this run, and has left its journal incomplete'
-    )
+    refuse('REPLAY_DIFFERS', 'the stored journal of this run is incomplete, so it cannot be resumed')
   moveToPresent(run, Math.min(run.done, run.entries - 1))
   /** The index of each discarded outcome, by its step. @type {Map<number, number>} */
   const retried = new Map()

@@ -3,7 +3,7 @@
 //
 // An event that fails through the author's code runs once more, with the failure in the field `stopped`, and then records it
 // (packages/ordered/classes/src/workflows/events.ts). So a run can also fail by a limit, which no code can catch.
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js). formats.d.ts explains the fields of `run`.
+// `rules` is the run's revision of the rules (policy.js). formats.d.ts explains the fields of `run`.
 //
 //   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
 //   heap     the interpreter's memory, with the suspended function. The node caches it between events, and a replay of the journal rebuilds it
@@ -77,7 +77,11 @@ const wake = (run, time) => {
 /** When the function's timers may fire. @param {Run} run */
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
-/** When a second cancellation takes effect that came early, as in a double click. Earlier rules do not wait for the cleanup's own steps. @param {Run} run */
+/**
+ * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2 do not wait
+ * for the cleanup's own steps.
+ * @param {Run} run
+ */
 const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>
   isSettling || (rules >= 3 && state === 'running') ? NEVER : abandonAt
 

@@ -9,7 +9,7 @@
 //   policy   the code for races and cancellation under the run's revision of the rules (policy.js)
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
 /** @import { Outcome, Step } from './formats.js' */
-/** @import { CleanupWait } from './marked/cleanup.js' */
+/** @import { CleanupWait } from '../old-data/marked/cleanup.js' */
 /** @import { Context } from './policy.js' */
 import { cancelled, effects, execution, isSilent, needRunning, start } from './execution.js'
 import { policy } from './policy.js'
@@ -40,7 +40,7 @@ import { coded, measure, real, shortName, thrownPlaces } from './values.js'
  * @property {number} retries by an operator
  * @property {boolean} isCleanup whether it continues after a cancellation
  * @property {boolean} [isStray] whether it was begun as a cleanup ended, and so does not count as cleanup (cleanups.js)
- * @property {CleanupWait} [wait] under the rules of 0.4.0: of a sleep or a `receive` that cleanup has begun
+ * @property {CleanupWait} [wait] under revision 2: of a sleep or a `receive` that cleanup has begun
  * @property {PendingStep} [repeated] under these rules: the interrupted request that it repeats
  * @property {boolean} [isResolved] of an interrupted request: whether its repetition has got a response
  * @property {boolean} [hasOutcome] whether `take` has been called
@@ -53,7 +53,7 @@ import { coded, measure, real, shortName, thrownPlaces } from './values.js'
 
 const PENDING_STEPS = 5_000
 
-// `then` is saved here, before marked/promises.js replaces it.
+// `then` is saved here, before ../old-data/marked/promises.js replaces it.
 export const NativePromise = Promise
 export const { then } = Promise.prototype
 export const resolved = Promise.resolve()
@@ -77,7 +77,8 @@ export const series = new Map()
 /** @param {string} key @param {() => Promise<unknown>} task makes the requests */
 export const inSeries = (key, task) => {
   if (execution.cancellation === undefined) series.set(key, undefined)
-  // Under the rules of 0.4.0 this promise is not traced (marked/links.js), so the errors that the task catches do not turn the code after it into cleanup.
+  // Under revision 2 this promise is not traced (../old-data/marked/links.js), so the errors that the task
+  // catches do not turn the code after it into cleanup.
   const { promise, resolve, reject } = Promise.withResolvers()
   /** @type {(settle: (result: unknown) => void) => (result: unknown) => void} */
   const end = (settle) => (result) => {

@@ -1,5 +1,5 @@
 // `setTimeout` and its relatives for a workflow's function. They run on the journal's clock. The instance has one real timer for all of them.
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// `rules` is the run's revision of the rules (policy.js).
 //
 //   entry    one input in the run's journal: the start, the outcome of a step, a signal, a cancellation, or the passing of time
 //   Turns    a generator of tasks. After each task, the function runs until it waits again (inputs.js)
@@ -15,7 +15,7 @@ import { policy } from './policy.js'
  * @property {number} due
  * @property {(timer: Timeout) => void} fire
  * @property {number | undefined} every the period of an interval
- * @property {boolean} isCleanup whether a cancelled run waits for it. Under the rules of 0.4.0, no interval is
+ * @property {boolean} isCleanup whether a cancelled run waits for it. Under revision 2, no interval is
  * @property {boolean} [isStray] whether it was set as a cleanup ended, and so does not count as cleanup (cleanups.js)
  * @property {boolean} [isUnreferenced] of `AbortSignal.timeout`, for which no run waits, as in Node.js
  */

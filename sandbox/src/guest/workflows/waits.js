@@ -1,5 +1,5 @@
 // `comet.sleep` and `comet.receive` of a workflow: the steps that wait for a time or a signal, and send nothing.
-// `rules` is the run's revision of the rules: 1 for '0.3', 2 for '0.4' and 3 for '0.5' (policy.js).
+// `rules` is the run's revision of the rules (policy.js).
 //
 //   Turns     a generator of tasks. After each task, the function runs until it waits again (inputs.js)
 //   policy    the code for races and cancellation under the run's rules (policy.js). It chooses the class of a wait's promise, and counts who awaits that
@@ -38,7 +38,10 @@ const abortWith = (step, signal, reject) => {
   signal.addEventListener('abort', abort)
 }
 
-/** Earlier rules ignore the option `signal`. @param {() => Description} describe @param {{ signal?: AbortSignal } | undefined} options */
+/**
+ * Revisions 1 and 2 ignore the option `signal`.
+ * @param {() => Description} describe @param {{ signal?: AbortSignal } | undefined} options
+ */
 const wait = (describe, options) =>
   policy.wait((Type) => {
     const signal = rules < 3 ? undefined : options?.signal
@@ -71,8 +74,7 @@ const signalsOf = (wanted) => {
   const names = Array.isArray(wanted) ? [...wanted] : []
   if (names.length === 0 || names.some((name) => typeof name !== 'string'))
     throw new TypeError('comet.receive() needs the name of a signal')
-  if (rules === 1)
-    throw new TypeError('comet.receive() takes only one name in a run under the rules of 0.3.0')
+  if (rules === 1) throw new TypeError('comet.receive() takes only one name under the rules of this run')
   return { name: names.join(', '), names, content: names }
 }
 
@@ -90,7 +92,7 @@ export const receive = (wanted, options = {}) =>
 /** Hands over waiting signals, the oldest first. The function runs after each, which may decide a race. @returns {Turns} */
 export function* deliverSignals() {
   while (signals.size > 0 && !execution.end) {
-    /** The newest step for each name, or the oldest under earlier rules. @type {Map<string, PendingStep>} */
+    /** The newest step for each name, or the oldest before revision 3. @type {Map<string, PendingStep>} */
     const byName = new Map()
     for (const step of pending.values())
       if (step.kind === 'receive' && isAttended(step))

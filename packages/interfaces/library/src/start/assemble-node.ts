@@ -333,7 +333,6 @@ function createClients(
     eventRules: settings,
     closedPaths: (name) => closedPaths(destinations, name),
     askIndex: (question) => ask({ kind: 'index', question }),
-    readByAll: () => node.peers.versions.readByAll(),
     self: identity.id,
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),

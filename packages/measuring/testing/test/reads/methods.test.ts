@@ -171,7 +171,7 @@ test('the deploy warns of each condition that is the promise of a read', async (
     export default class Gate { async #mayEnter(user) { return isMember(user) }
     ${[...careless, ...careful].map((body, at) => `async m${at}(user) { ${body} }`).join('\n')}
   }`)
-  const lines = warningsIn(code).map(({ message }) => /:(\d+):\d+.*is a promise/.exec(message)?.[1])
+  const lines = warningsIn(code).map((message) => /:(\d+):\d+.*is a promise/.exec(message)?.[1])
   assert.deepEqual(
     lines.map(Number).sort((a, b) => a - b),
     careless.map((_, at) => at + 5)

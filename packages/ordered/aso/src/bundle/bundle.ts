@@ -15,17 +15,14 @@ import { realpath } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { basename, dirname, resolve } from 'node:path'
 import {
-  type BundleWarning,
   bundleHeader,
-  FILTERS_LINE,
-  getOrInsert,
   globalsLine,
+  IMPLIED_RULES_LINE,
   limitsLine,
   linkScript,
   RULES,
   warningLines,
-  withRules,
-  workflowUnder
+  withRules
 } from '@halley/model'
 import type { BuildFailure, Loader, Message, PluginBuild } from 'esbuild'
 import MagicString from 'magic-string'
@@ -35,15 +32,7 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { parseOutput } from '../syntax/tree.ts'
-import {
-  compileWorkflow,
-  PORTABLE_BANNER,
-  PORTABLE_COMET,
-  WORKFLOW_BANNER,
-  WORKFLOW_COMET,
-  workflowGroups
-} from '../workflows/compile.ts'
-import { MARKS_BANNER, withMarks } from '../workflows/marked/marks.ts'
+import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
 import { build, transform } from './esbuild.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { classMergeWarnings } from './merges.ts'
@@ -92,11 +81,11 @@ export async function bundle(file: string, text: string, onImport?: (path: strin
   if (lean.code === full?.code) return textOf(lean, sources.warnings)
   const imports = `${verbatim.verbatim.sort().join(', ')}, as verbatimModuleSyntax in tsconfig.json demands; write "import type" for types`
   return full === undefined
-    ? textOf(lean, [...sources.warnings, { kind: 'warning', message: `the bundle cannot run ${imports}` }])
-    : textOf(full, [...verbatim.warnings, { kind: 'change', message: `the bundle now runs ${imports}` }])
+    ? textOf(lean, [...sources.warnings, `the bundle cannot run ${imports}`])
+    : textOf(full, verbatim.warnings)
 }
 
-function textOf({ className, code, map }: Built, warnings: readonly BundleWarning[]): string {
+function textOf({ className, code, map }: Built, warnings: readonly string[]): string {
   return bundleHeader(className) + code + warningLines(warnings) + inlineMap(map, ownName)
 }
 
@@ -107,30 +96,26 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let classLines = ''
   let isWorkflow = false
   let isAlwaysWritable = false
-  let rules: number = RULES.standards
-  const hasEarlierRules = () => isWorkflow && rules < RULES.declaredCleanup
+  let hasImpliedRules = false
   const setup = (bundler: PluginBuild) => {
     sources.bundler = bundler
-    const api = () => {
-      const comet = hasEarlierRules() ? PORTABLE_COMET : WORKFLOW_COMET
-      return readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? comet : '$&')
-    }
+    const api = () =>
+      readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
     generate(bundler, api, async () => {
       const workflow = await compileWorkflow(sources)
       className = workflow?.name
       isWorkflow = workflow !== undefined
-      rules = workflow?.rules ?? rules
+      hasImpliedRules = workflow?.hasImpliedRules === true
       if (workflow !== undefined) return workflow.entry
       const compiled = await compileClass(sources)
       className = compiled?.name
       isAlwaysWritable = compiled?.isAlwaysWritable === true
       classLines = limitsLine(compiled?.limits ?? {})
-      if (compiled?.hasFilters) classLines += FILTERS_LINE
       return compiled?.entry ?? "export { default } from 'halley:main'"
     })
     recordImporters(bundler, sources)
     loadSources(bundler, sources, isVerbatim)
-    choosePackageBuilds(bundler, sources)
+    choosePackageBuilds(bundler)
   }
   // esbuild finds the `paths` of each tsconfig.json by itself, but not those of a file that one refers to.
   const tsconfig = (await tsconfigOf(sources, sources.main))?.path
@@ -147,26 +132,22 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'inline',
     plugins: [{ name: 'halley', setup }]
   }).catch((error: BuildFailure) => explained(error, sources))
-  const portable = withCometId(withNodeDefaults(outputFiles[0]?.text ?? '')).replace(WRAPPER_NAME, '$1"')
+  const bundled = withNodeDefaults(outputFiles[0]?.text ?? '')
+  const portable = (isWorkflow ? withCometId(bundled) : bundled).replace(WRAPPER_NAME, '$1"')
   const program = parseOutput(portable)
   checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
   const sections = sectionsOf(portable, program)
   for (const message of sloppyWarnings(program, sections, fileName)) sources.warn(message)
   if (isAlwaysWritable) for (const message of classMergeWarnings(program, sections)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
-  // Marks are inserted calls that tell the engine what waits for what, and which code is cleanup. Under later rules a workflow declares its cleanup.
-  const isMarked = isWorkflow && rules === RULES.standards
   // esbuild turns `using` into calls of `__using`. Such code gets disposable.js, and the preludes that define its symbols.
   const disposes = /DisposableStack|\b(?:SuppressedError|__using)\b/.test(plain)
-  const text = isMarked ? withMarks(plain, (source) => ownName(source) !== undefined) : plain
-  const { code, map } = await transform(text, {
+  const { code, map } = await transform(plain, {
     ...OUTPUT,
     banner:
       (isWorkflow ? WORKFLOW_BANNER : classLines) +
-      (isMarked ? MARKS_BANNER + (await preludeOf('marked-async.js')) : '') +
-      (hasEarlierRules() ? PORTABLE_BANNER : '') +
       PRELUDES.flatMap(([sign, prelude]) =>
-        text.includes(sign) || (disposes && sign.startsWith('Symbol.')) ? prelude : []
+        plain.includes(sign) || (disposes && sign.startsWith('Symbol.')) ? prelude : []
       ).join('') +
       (disposes ? await preludeOf('disposable.js') : ''),
     minifyWhitespace: true,
@@ -174,12 +155,14 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
     sourcemap: 'external'
   })
   // The groups of optional globals, such as `intl`, for the line `halley globals`. `reads` lets a class read other instances.
-  // `dom` marks the bundles whose signals follow the standard (dht/model/src/meaning.ts).
+  // `dom` marks the bundles whose signals follow the standard (dht/model/src/old-data/meaning.ts).
   const groups = groupsIn(program)
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   if (isWorkflow || groups.includes('events')) groups.push('dom')
-  const asking = code + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
-  return { className, code: (isWorkflow ? workflowUnder : withRules)(asking, rules), map }
+  const lastLines =
+    (hasImpliedRules ? IMPLIED_RULES_LINE : '') + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
+  const rules = isWorkflow ? RULES.declaredCleanup : RULES.standards
+  return { className, code: withRules(code + lastLines, rules), map }
 }
 
 /** A file of ../guest, as a statement on one line. */
@@ -203,7 +186,7 @@ function withNodeDefaults(code: string): string {
     )
 }
 
-/** Workflows, and nodes of 0.3.0, have no `comet.id`. So a bundle that reads it from the imported `comet` gets a getter of its own. */
+/** A workflow's `comet` has no `id`. So a bundle that reads it from the imported `comet` gets a getter. */
 function withCometId(code: string): string {
   const getter = "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
   return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
@@ -256,7 +239,7 @@ const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
 function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
     const name = packageOf(`node_modules/${path}`) ?? ''
-    if (importer !== '') getOrInsert(importers, name, () => new Set()).add(packageOf(importer) ?? '')
+    if (importer !== '') importers.getOrInsertComputed(name, () => new Set()).add(packageOf(importer) ?? '')
     return undefined
   })
 }

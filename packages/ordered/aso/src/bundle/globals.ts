@@ -20,8 +20,9 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
 }
 
 /**
- * Packages test whether these globals exist, and would behave differently if they appeared. So only two kinds of bundle get them, which earlier releases of
- * Halley could not make: workflows, and classes with `http`. They are recognised by the symbols `halley.run` and `halley.http`.
+ * Packages test whether these globals exist, and would behave differently if they appeared. So only two kinds
+ * of bundle get them: workflows, and classes with `http`.
+ * They are recognised by the symbols `halley.run` and `halley.http`.
  */
 const WEB =
   /^(?:fetch|Request|Response|Headers|FormData|Blob|File|(?:Readable|Writable|Transform|Text(?:En|De)coder)Stream|(?:ByteLength|Count)QueuingStrategy)$/

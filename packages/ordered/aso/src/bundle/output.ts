@@ -1,5 +1,6 @@
-// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited send, a read that is not awaited, `comet` that is
-// passed on, `import.meta`, and changed class names. Code that the bundler has dropped as unused does not count.
+// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited send,
+// a read that is not awaited, `comet` that is passed on, and `import.meta`. Code that the bundler has dropped
+// as unused does not count.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
@@ -12,8 +13,6 @@ import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
 
 /** The properties of `import.meta` that tell where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
-
-const CONSTRUCTOR = /(?:constructor|new\.target)$/
 
 const PLACELESS =
   'import.meta cannot tell where this file is, because a bundle has no files; import what you need'
@@ -36,7 +35,7 @@ export function checkOutput(
   const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
   const hasFindings = sends.length + reads.length + (unseen?.names.length ?? 0) > 0
   // Decoding the source map and walking the program are slow, so most bundles end here.
-  if (!hasFindings && !/import\.meta|(?:constructor|new\.target)\.name/.test(code)) return
+  if (!hasFindings && !code.includes('import.meta')) return
   const map = new SourceMap(
     JSON.parse(Buffer.from(code.slice(code.lastIndexOf(',') + 1), 'base64').toString())
   )
@@ -58,19 +57,9 @@ export function checkOutput(
       unseen?.places ?? [],
       `comet is passed on here, and comet.${name} ${name === 'cached' ? 'keeps nothing' : 'fails'} unless the code names it; if the class uses it, write comet.${name}(…) in the wrapper`
     )
-  // esbuild turns a class A that refers to itself into `class _A`, and earlier releases of Halley showed that name in `constructor.name`.
-  let [readsName, hasRenamed] = [false, false]
   walk(program, (node, parent) => {
-    const property = parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
-    if (node.type === 'ClassExpression' && node.id?.name.startsWith('_'))
-      hasRenamed ||= Boolean(ownPlace(node))
-    if (property === 'name' && CONSTRUCTOR.test(code.slice(node.start ?? 0, node.end ?? 0)))
-      readsName ||= Boolean(ownPlace(node))
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
+    const property = parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
     if (property === '' || PLACES.includes(property)) warnAt([node], PLACELESS)
   })
-  if (readsName && hasRenamed)
-    sources.warnOfChange(
-      'the name of a class that refers to itself no longer begins with _; if instances have stored one, correct it in onUpgrade'
-    )
 }

@@ -5,10 +5,8 @@
 import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
-import { getOrInsert } from '@halley/model'
 import type { BuildOptions, OnResolveArgs, PluginBuild } from 'esbuild'
 import { build } from './esbuild.ts'
-import type { Sources } from './sources.ts'
 import { nearest } from './tsconfig.ts'
 
 export const NODE_ENV = { 'process.env.NODE_ENV': '"production"' }
@@ -34,7 +32,7 @@ interface Trial {
   readonly fits: boolean
 }
 
-export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): void {
+export function choosePackageBuilds(bundler: PluginBuild): void {
   const choices = new Map<string, Promise<Trial | undefined>>()
   bundler.onResolve({ filter: PACKAGE }, async (request) => {
     const { path: specifier, kind, resolveDir, pluginData } = request
@@ -46,10 +44,8 @@ export function choosePackageBuilds(bundler: PluginBuild, sources: Sources): voi
     if (!forWorkers && !/"browser"\s*:/.test(manifest)) return undefined
     const id = `${kind} ${forBrowsers.path || `${resolveDir} ${specifier}`}`
     const builds = forWorkers ? [WORKER, BROWSER] : [BROWSER, DEFAULT]
-    const chosen = await getOrInsert(choices, id, () => choose(request, builds))
+    const chosen = await choices.getOrInsertComputed(id, () => choose(request, builds))
     if (chosen === undefined || chosen.path === forBrowsers.path) return undefined
-    const message = `"${specifier}" is no longer bundled in its build for web pages; check the methods that use it`
-    sources.warnOfChange(message)
     return { path: chosen.path, sideEffects: chosen.sideEffects }
   })
 }

@@ -1,7 +1,6 @@
 // The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at most once, and names it independently
 // of where the project is.
 import { basename, dirname, relative, resolve, sep } from 'node:path'
-import { type BundleWarning, getOrInsert } from '@halley/model'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'
 import type { SourceError } from '../errors.ts'
@@ -15,7 +14,7 @@ export class Sources {
   /** Texts that the bundler takes in place of the files, by path. */
   readonly rewritten = new Map<string, MagicString>()
   /** What a deploy of the bundle reports. Each says what to do. */
-  readonly warnings: BundleWarning[] = []
+  readonly warnings: string[] = []
   /** The running esbuild, which resolves imports. It is set when the build starts. */
   bundler!: PluginBuild
   /** The warning for a bundle that reads the metadata of decorators, if tsconfig.json promises some. */
@@ -37,12 +36,7 @@ export class Sources {
 
   /** Reports a mistake that does not keep the code from running. */
   warn(message: string): void {
-    this.warnings.push({ kind: 'warning', message })
-  }
-
-  /** Reports that an earlier release of Halley gave the code another meaning. */
-  warnOfChange(message: string): void {
-    this.warnings.push({ kind: 'change', message })
+    this.warnings.push(message)
   }
 
   /** The path from the main file's folder, with forward slashes. */
@@ -60,7 +54,7 @@ export class Sources {
   }
 
   text(path: string): Promise<string> {
-    return getOrInsert(this.#texts, path, () => {
+    return this.#texts.getOrInsertComputed(path, () => {
       if (this.isOwn(path)) this.#onImport?.(path)
       return readSource(path)
     })

@@ -25,14 +25,6 @@ const AS_TYPESCRIPT: TransformOptions = { loader: 'ts', target: TARGET, logLevel
 /** Without `useDefineForClassFields`, these targets assign fields instead of defining them. */
 const ASSIGNING_TARGET = /^es(?:[356]|201\d|202[01])$/i
 
-/** How the options make one file differ from standard JavaScript. */
-interface Differences {
-  /** The file's first decorator, if `experimentalDecorators` is on. */
-  readonly legacyDecorator: Node | undefined
-  /** Whether the file has class fields, and `useDefineForClassFields` is off. */
-  readonly hasAssignedFields: boolean
-}
-
 /**
  * The text to bundle for one of the author's files, with its fields and decorators compiled as tsconfig.json says.
  * @param text may end with a source map, which the result continues
@@ -54,7 +46,11 @@ export async function applyTsconfig(
   const legacyDecorator = usesLegacyDecorators ? findNode(module, isDecorator) : undefined
   const hasAssignedFields = usesAssignedFields && findNode(module, isField) !== undefined
   if (legacyDecorator === undefined && !hasAssignedFields) return text
-  report(sources, config, module, { legacyDecorator, hasAssignedFields })
+  if (legacyDecorator !== undefined && config.options.emitDecoratorMetadata)
+    sources.lacksMetadata ??= module.mistake(
+      legacyDecorator,
+      'emitDecoratorMetadata in tsconfig.json is not supported, because it needs the type checker; give the types to the decorators, and turn it off'
+    )
 
   const compilerOptions = {
     useDefineForClassFields: !hasAssignedFields,
@@ -75,24 +71,6 @@ function appliesTo({ options }: Tsconfig, path: string): boolean {
   return Boolean(options.allowJs) && /\.m?js$/i.test(path)
 }
 
-/** Tells the author where the options change the file's meaning, and what cannot be honoured. */
-function report(sources: Sources, { options }: Tsconfig, module: Module, differences: Differences): void {
-  const { legacyDecorator, hasAssignedFields } = differences
-  if (legacyDecorator !== undefined)
-    sources.warnOfChange(
-      'decorators now follow experimentalDecorators in tsconfig.json; check that they do what you expect'
-    )
-  if (hasAssignedFields && findNode(module, dependsOnDefinition) !== undefined)
-    sources.warnOfChange(
-      `the fields in ${module.name} are now assigned, as tsconfig.json says; for the former meaning, set useDefineForClassFields`
-    )
-  if (legacyDecorator !== undefined && options.emitDecoratorMetadata)
-    sources.lacksMetadata ??= module.mistake(
-      legacyDecorator,
-      'emitDecoratorMetadata in tsconfig.json is not supported, because it needs the type checker; give the types to the decorators, and turn it off'
-    )
-}
-
 /** The value of `useDefineForClassFields`, or its default, which depends on the target. */
 async function usesDefineForClassFields({ path, options }: Tsconfig): Promise<boolean> {
   const { useDefineForClassFields, target, module } = options
@@ -111,12 +89,6 @@ function isDecorator({ type }: Node): boolean {
 
 function isField({ type }: Node): boolean {
   return type === 'ClassProperty'
-}
-
-/** Whether it may matter how fields are defined: for a field without a value, a parameter that becomes a field, or a superclass, which may have setters. */
-function dependsOnDefinition(node: Node): boolean {
-  if (node.type === 'ClassProperty') return !node.value && !node.declare
-  return node.type === 'TSParameterProperty' || ('superClass' in node && Boolean(node.superClass))
 }
 
 /** The imports that have no use as values, but whose modules run because of `verbatimModuleSyntax`. */

@@ -13,11 +13,10 @@ import { crdtFieldsIn, exportWithCrdtFields, moveInitialisers } from './crdt.ts'
 import { warnOfUnstorableFields } from './field-types.ts'
 import { checkFields, declaredFields, renamePrivates } from './fields.ts'
 import { answersHttp } from './http.ts'
-import { declaredIndexes, isAlwaysWritable, usesFilters } from './indexes.ts'
+import { declaredIndexes, isAlwaysWritable } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { declaredLimits } from './limits.ts'
 import { changesPrevious } from './previous.ts'
-import { surprisesIn } from './surprises.ts'
 import { TypeNames } from './types.ts'
 import { publicMethods } from './visibility.ts'
 import { catchVoided } from './voided.ts'
@@ -27,7 +26,6 @@ export interface CompiledClass {
   /** The module that the bundle starts from. */
   readonly entry: string
   readonly limits: ClassLimits
-  readonly hasFilters: boolean
   readonly isAlwaysWritable: boolean
 }
 
@@ -42,7 +40,6 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   const chain = await chainOf(sources, exported)
   checkFields(chain)
   checkInitialValues(chain)
-  for (const surprise of surprisesIn(chain)) sources.warnOfChange(surprise)
   const edits = renamePrivates(chain)
   catchVoided(chain, edits)
   const crdtFields = crdtFieldsIn(chain)
@@ -82,7 +79,6 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
     name,
     entry,
     limits: declaredLimits(chain),
-    hasFilters: usesFilters(chain),
     isAlwaysWritable: isAlwaysWritable(chain)
   }
 }

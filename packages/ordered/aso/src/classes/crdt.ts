@@ -4,7 +4,6 @@
 //   likes = crdt.counter()     becomes     likes = initial(this.constructor[KEY]); static [KEY] = () => (crdt.counter())
 
 import type { Node } from '@babel/types'
-import { getOrInsert } from '@halley/model'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { isOurs } from '../bundle/object-imports.ts'
@@ -84,7 +83,7 @@ function keyOfInitialiser(name: string): string {
 
 /** Adds the rewrites to `edits`, which holds the edited text of each file. */
 export function moveInitialisers(fields: readonly CrdtField[], edits: Map<Module, MagicString>): void {
-  const textOf = (module: Module) => getOrInsert(edits, module, () => new MagicString(module.text))
+  const textOf = (module: Module) => edits.getOrInsertComputed(module, () => new MagicString(module.text))
   for (const { name, module, value } of fields) {
     const key = keyOfInitialiser(name)
     const moved = `${INITIAL}(this.constructor[${key}]); static [${key}] = () => `

@@ -4,7 +4,6 @@
 // their names: `this.#count` turns into `this['#count']`. Other classes keep their private members.
 
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
-import { getOrInsert } from '@halley/model'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { nameOf } from '../syntax/scopes.ts'
@@ -104,7 +103,7 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     if (members.length === 0) continue
     const names = new Set(members.map(({ key }) => key.id.name))
     for (const name of names) taken.add(name)
-    const text = getOrInsert(edits, module, () => new MagicString(module.text))
+    const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))
     rename(node.body, names, text)
   }
   return edits

@@ -1,7 +1,7 @@
 // Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
-// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary field, as in earlier releases of Halley.
+// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary field.
 //
 // In `{ key: ['score'], where: 'isPublic', with: ['name'] }`, entries are sorted by `key`, and also carry the fields in `with`. `where` selects the
 // instances: by a field that is truthy, or by values, as in `{ state: 'open' }`. A `chain` is the author's class, followed by its base classes.
@@ -269,17 +269,6 @@ function checkWhere(range: Node | undefined, module: Module, name: string, { key
         `${field} is not in the key of the index ${name}, which is ${listed(key)}`
       )
   }
-}
-
-/** Whether a query in the files of the class has a filter or a list of values, as far as its literals show. */
-export function usesFilters(chain: readonly Declared[]): boolean {
-  const hasFilter = (module: Module, call: Node): boolean => {
-    if (!['query', 'count'].some((name) => isCallOf(name, module, call))) return false
-    const range = (call as CallExpression).arguments[2]
-    const hasList = propertiesOf(valueIn(range, 'where')).some(({ value }) => valueIn(value, 'in'))
-    return hasList || valueIn(range, 'filter') !== undefined
-  }
-  return chain.some(({ module }) => nodesOf(module).some((node) => hasFilter(module, node)))
 }
 
 function propertiesOf(node: Node | undefined) {

@@ -37,8 +37,8 @@ export const fromJson = {
 }
 
 /**
- * Gives a check that walks through its arguments an allowance of its own, except on nodes of earlier releases of Halley.
+ * Gives a check that walks through its arguments an allowance of its own.
  * @type {<Result>(check: (args: unknown[]) => Result) => (args: unknown[]) => Result}
  */
 export const uncounted = (check) => (args) =>
-  (globalThis.comet[Symbol.for('halley.uncounted')] ?? ((work) => work()))(() => check(args))
+  globalThis.comet[Symbol.for('halley.uncounted')](() => check(args))

@@ -104,7 +104,8 @@ function stateHandlersOf(Class, declared) {
 
 /**
  * Names the argument that has failed its check. For an object it names the field too: the check runs again on a proxy, and the last field
- * that it reads is the wrong one. Nodes know the bundles of 0.5.0 and later by this function (dht/model/src/meaning.ts).
+ * that it reads is the wrong one.
+ * Nodes tell what a bundle means by this function, so its name must stay (dht/model/src/old-data/meaning.ts).
  * @param {Signature} signature @param {unknown[]} args @param {number} index
  */
 function wrongPart(signature, args, index) {

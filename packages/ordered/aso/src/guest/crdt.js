@@ -3,18 +3,8 @@
 
 const CRDT_KEY = /* @__PURE__ */ Symbol.for('halley.crdt')
 
-function refuseOlderNode() {
-  throw new Error('crdt fields need Halley 0.9.0 or later, and this node is older')
-}
-
-/** An older node fails only at the first use, because `import * as` brings this into a bundle that has no such field. */
-function crdtOfSandbox() {
-  /** @type {Record<PropertyKey, Function>} */
-  const types = Reflect.get(globalThis, CRDT_KEY) ?? new Proxy({}, { get: refuseOlderNode })
-  return types
-}
-
-export const crdtTypesOfSandbox = /* @__PURE__ */ crdtOfSandbox()
+/** @type {Record<PropertyKey, Function>} */
+export const crdtTypesOfSandbox = /* @__PURE__ */ Reflect.get(globalThis, CRDT_KEY)
 
 /** @param {() => unknown} initialiser */
 export const initialOfCrdtField = (initialiser) => crdtTypesOfSandbox[CRDT_KEY](initialiser)
@@ -26,6 +16,5 @@ export function addDefaultMerge({ prototype }) {
 
 /** Names the typed fields for the sandbox. @param {Handlers} object @param {Record<string, () => unknown>} initialisers */
 export function withCrdtFields(object, initialisers) {
-  if (!(CRDT_KEY in crdtTypesOfSandbox)) refuseOlderNode()
   return Object.assign(object, { [CRDT_KEY]: initialisers })
 }

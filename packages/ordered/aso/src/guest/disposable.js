@@ -1,6 +1,5 @@
 // The built-ins of explicit resource management, which the sandbox's engine lacks: the two stacks, `SuppressedError`, and the disposal of iterators. A bundle
 // that may need them gets this script in front of its code (../bundle/bundle.ts).
-// It uses `then`, because workflows under the rules of 0.4.0 cannot follow an `await` without marks.
 
 /** @typedef {{ thrown: unknown } | undefined} Failure */
 

@@ -47,7 +47,6 @@ function roomError(code, message) {
 /** @template {keyof RoomRows} Name @param {Name} method @param {unknown} [key] @param {unknown} [value] */
 function roomRows(method, key, value) {
   const rows = globalThis.comet[Symbol.for('halley.room')]
-  if (!rows) throw roomError('ROOMS_UNSUPPORTED', 'this node runs a version of Halley without rooms')
   return /** @type {RoomRows[Name]} */ (rows(method, key, value))
 }
 

@@ -28,7 +28,7 @@ export type Signatures = Record<string, Signature>
 export interface DeclaredFields {
   /** These may be absent. */
   optional: string[]
-  /** These get an initial value. Unknown for the classes of releases before 0.3.0. */
+  /** These get an initial value. A stored class may not tell. */
   initialised?: string[]
   /** Whether onUpgrade relies on `this` and `previous` sharing their objects (../classes/previous.ts). */
   isShared?: boolean

@@ -4,13 +4,13 @@
 //   an UpgradePlan    `this` holds the initial values of the new fields, and a copy of the previous state if the author has an onUpgrade.
 //                     Gives the `added` fields their initial values, moves the `renamed` ones (as from `count` to `#count`), and runs that onUpgrade.
 //
-// Older nodes and `halley try` send no payload. The constructor then runs in the upgrade itself, and only `optional` tells which of the
-// absent fields are not new.
+// `halley try` sends no payload. The constructor then runs in the upgrade itself, and only `optional` tells
+// which of the absent fields are not new.
 //
 // `declared` is what the compiler has found: the fields that may be absent (`optional`), those that get an initial value (`initialised`), and whether
 // the author's onUpgrade relies on `this` and `previous` sharing their objects (`isShared`). MIGRATIONS_FIELD holds the progress of the rows' migrations.
 //
-// This module is also linked into the bundles of earlier releases of Halley (../classes/construction.ts), so it follows the rules of
+// This module is also linked into stored bundles (../old-data/construction.ts), so it follows the rules of
 // dht/model/src/link.ts.
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
 import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'

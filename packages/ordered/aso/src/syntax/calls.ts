@@ -3,7 +3,6 @@
 // It knows what variables, members, classes and factories stand for, but not parameters or computed names, and it takes every branch.
 // So it suits warnings only. Nodes run it on the code of strangers, so each expression is evaluated once, and each function is entered once.
 import type { Class, Function as FunctionNode, Node } from '@babel/types'
-import { getOrInsert } from '@halley/model'
 import type { Scopes } from './scopes.ts'
 import { childrenOf, isFunction, isMember, keyOf, lastNameIn } from './tree.ts'
 
@@ -196,7 +195,7 @@ export class Calls {
     const declarator = this.#scopes.parentOf(source)
     if (declarator?.type !== 'VariableDeclarator' || declarator.id.type !== 'ObjectPattern') return undefined
     const { properties } = declarator.id
-    const byVariable = getOrInsert(this.#layers, declarator.id, () => {
+    const byVariable = this.#layers.getOrInsertComputed(declarator.id, () => {
       return new Map(properties.flatMap((one) => ('key' in one ? [[lastNameIn(one.value), one.key]] : [])))
     })
     const key = byVariable.get(node.name)
@@ -239,7 +238,7 @@ export class Calls {
   }
 
   #layerOf(declarer: Node, isStatic: boolean): Layer {
-    return getOrInsert(isStatic ? this.#staticLayers : this.#layers, declarer, () => {
+    return (isStatic ? this.#staticLayers : this.#layers).getOrInsertComputed(declarer, () => {
       const members = childrenOf(declarer).filter(
         (one) => ('static' in one && one.static === true) === isStatic
       )
@@ -254,7 +253,8 @@ export class Calls {
     const { layers } = holder.kind === 'class' ? this.#instanceOf(holder.chain, true) : holder
     const member = layers.find((layer) => layer.has(name))?.get(name)
     const value = member && this.#valueOf(member, depth)
-    if (value?.kind === 'function' && isReceiver) getOrInsert(this.#receivers, value.node, () => holder)
+    if (value?.kind === 'function' && isReceiver)
+      this.#receivers.getOrInsertComputed(value.node, () => holder)
     return value
   }
 }

@@ -52,12 +52,11 @@ export interface WorkflowComet {
   ): Promise<T | undefined>
   /**
    * Runs the task, and returns its result. Cancelling the run does not stop the task's steps, including those that it starts after an
-   * `await` or in a timer. The run does not end until the task has finished. This requires `export const rules = '0.5'`.
+   * `await` or in a timer. The run does not end until the task has finished.
    */
   cleanup<T>(task: () => T): Promise<Awaited<T>>
   /**
-   * This signal aborts when the run is cancelled. Cleanup code sees a different signal, which never aborts. This requires `export const
-   * rules = '0.5'`.
+   * This signal aborts when the run is cancelled. Cleanup code sees a different signal, which never aborts.
    */
   readonly signal: AbortSignal
   /** Sets the `progress` in the run's status. */
@@ -69,7 +68,7 @@ export interface WorkflowComet {
 }
 
 interface Abortable {
-  /** Ends the wait, which rejects with its reason. This requires `export const rules = '0.5'`. */
+  /** Ends the wait, which rejects with its reason. */
   readonly signal?: AbortSignal
 }
 

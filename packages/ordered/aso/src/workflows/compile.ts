@@ -1,27 +1,20 @@
 // Compiles a workflow, a file whose default export is an async function. The sandbox makes an object of the function
 // (sandbox/src/guest/workflows/main.js), so the bundle only adds the checks of its arguments.
-// `rules` is the revision of the engine's behaviour that a workflow asks for (docs/internals/ordered.md#rules).
 import type { Function as FunctionNode, Node } from '@babel/types'
-import { rulesNamed, WORKFLOW_LINE } from '@halley/model'
+import { WORKFLOW_LINE } from '@halley/model'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { ArgumentChecks } from '../classes/arguments.ts'
 import { TypeNames } from '../classes/types.ts'
+import { confirmsRules, RULES_NAME } from '../old-data/workflow-rules.ts'
 import { withoutTypes } from '../syntax/tree.ts'
 
 /** The expression by which a bundle reaches the workflow engine in the sandbox. */
-export const RUN = 'globalThis[Symbol.for("halley.run")]'
+const RUN = 'globalThis[Symbol.for("halley.run")]'
 
 /** A workflow has a `comet` of its own, whether it imports that or takes it as a global. */
 export const WORKFLOW_COMET = `${RUN}.comet`
 export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
-
-/**
- * Releases before 0.5.0 lack `comet.cleanup`, so code under their rules brings a `comet` that has it. The engine's own stays as it is, because it tells
- * whether the node has the rules of 0.5 (GUARD in packages/dht/model/src/rules.ts).
- */
-export const PORTABLE_COMET = `${RUN}.portableComet`
-export const PORTABLE_BANNER = `comet=${PORTABLE_COMET}=comet.cleanup?comet:{__proto__:comet,cleanup:task=>globalThis.Promise.resolve(task())};`
 
 /** The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs between versions of Node.js, and a replay may run anywhere. */
 export function workflowGroups(groups: readonly string[]): string[] {
@@ -33,8 +26,8 @@ export function workflowGroups(groups: readonly string[]): string[] {
 export interface CompiledWorkflow {
   readonly name: string
   readonly entry: string
-  /** The revision of the workflow rules that the file's export `rules` names. If that is not a literal, the node finds it out at the deploy. */
-  readonly rules: number | undefined
+  /** The file does not export `rules`. */
+  readonly hasImpliedRules: boolean
 }
 
 /** Undefined if the main file is not a workflow. @throws SourceError */
@@ -47,21 +40,11 @@ export async function compileWorkflow(sources: Sources): Promise<CompiledWorkflo
   const checks = new ArgumentChecks(names)
   const checked = checks.entryOf(node, { module, node })
   const name = module.defaultName
+  const exports = `{ rules: '${RULES_NAME}', ...exported }`
   const entry = `import * as exported from 'halley:main'
     ${checks.source}
-    export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, exported)`
-  return { name, entry, rules: rulesIn(module) }
-}
-
-function rulesIn({ statements }: Module): number | undefined {
-  const exported = statements.flatMap((node) =>
-    node.type === 'ExportNamedDeclaration' && node.declaration?.type === 'VariableDeclaration'
-      ? node.declaration.declarations
-      : []
-  )
-  const typed = exported.find(({ id }) => id.type === 'Identifier' && id.name === 'rules')?.init
-  const value = typed && withoutTypes(typed)
-  return value?.type === 'StringLiteral' ? rulesNamed(value.value) : undefined
+    export default ${RUN}.define(exported.default, ${JSON.stringify(name)}, ${checked}, ${exports})`
+  return { name, entry, hasImpliedRules: !confirmsRules(module) }
 }
 
 /** The default export, if it is an async function of this file. */

@@ -1,7 +1,7 @@
 // The conditions of an index query that go beyond one range of keys (keys.ts): a `where` with lists of values, and a `filter`.
 //
 // A filter compares the bytes of keys, so that it orders values exactly as an index does.
-import { contentOf, getOrInsert, isPlainObject, type Span, type Value } from '@halley/model'
+import { contentOf, isPlainObject, type Span, type Value } from '@halley/model'
 import {
   INDEX_LIMITS,
   type IndexDefinition,
@@ -116,7 +116,7 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
   return ({ fields }) => {
     const cached = new Map<string, Keys>()
     const valueIn = (field: string) => (Object.hasOwn(fields, field) ? fields[field] : null)
-    return test((field) => getOrInsert(cached, field, () => keysOfValue(valueIn(field))))
+    return test((field) => cached.getOrInsertComputed(field, () => keysOfValue(valueIn(field))))
   }
 }
 

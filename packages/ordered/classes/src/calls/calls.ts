@@ -24,7 +24,6 @@ import {
   type EncodedValue,
   EXCHANGE_BYTES,
   encodeValue,
-  getOrInsert,
   HTTP_METHOD,
   instanceKey,
   LruMap,
@@ -270,7 +269,7 @@ export class Calls {
 
   #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
     const now = this.#parts.steady()
-    const bucket = getOrInsert(this.#creations, source, () => new TokenBucket(CREATIONS, now))
+    const bucket = this.#creations.getOrInsertComputed(source, () => new TokenBucket(CREATIONS, now))
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
   }
 }

@@ -63,7 +63,10 @@ export interface Classes extends IndexReader, RoomCommands {
   runs(name: string, options?: RunsOptions): Promise<RunsPage>
   /** Counts the runs of a workflow by their state. */
   countRuns(name: string): Promise<RunCounts>
-  /** How many of the runs have a `cleanupError` or an `inheritedCleanupError`. Undefined until release 0.6.0 or later has deployed the workflow. */
+  /**
+   * How many of the runs have a `cleanupError` or an `inheritedCleanupError`. Undefined if the deployed
+   * version lacks the index for that, which the next deploy adds.
+   */
   countFailedCleanups(name: string): Promise<number | undefined>
   /** Whether leaders keep answers by session. The gateway then lets clients number their calls. */
   hasSessions?(): boolean
@@ -156,7 +159,7 @@ export interface TriedUpgrade {
   readonly changed: number
   /** How many of the tried instances the upgrade fails for. */
   readonly failed: number
-  /** The instances that an index would no longer hold. `failures` says why. Absent if the node is too old to try that. */
+  /** The instances that an index would no longer hold. `failures` says why. */
   readonly unindexed?: number
   /** For each unique index: the instances that would have the key of an earlier one, and two that would share a key. */
   readonly duplicates?: readonly TriedDuplicates[]

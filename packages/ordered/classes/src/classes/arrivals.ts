@@ -8,7 +8,7 @@
 // nodes that store it check its owner too (guard.ts). They refuse an import with NO_IMPORTER until the owner has named the importing node.
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
-import { CodedError, getOrInsert, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
+import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
 import { migrationTimerOf } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
@@ -124,7 +124,7 @@ export class Arrivals {
       const others = Object.entries(record?.importers ?? {}).filter(([, until]) => until > wall())
       return record && { ...record, importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]]) }
     }
-    return getOrInsert(this.#naming, name, () =>
+    return this.#naming.getOrInsertComputed(name, () =>
       this.#catalog
         .update(name, change, ownership)
         .then(() => this.#catalog.spread())

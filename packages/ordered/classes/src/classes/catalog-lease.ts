@@ -13,7 +13,7 @@ import {
   type Spreading
 } from '@halley/class-model'
 import { errorOf, HalleyError } from '@halley/local-client'
-import { CodedError, type Failure, getOrInsert } from '@halley/model'
+import { CodedError, type Failure } from '@halley/model'
 import type { ClassParts } from './parts.ts'
 
 export type LeaseParts = Pick<
@@ -75,7 +75,7 @@ export class CatalogLease {
 
   /** The calls of one kind share a promise, so that they stay in order. */
   #promiseOf(waiter: boolean | Spreading): Promise<void> {
-    return getOrInsert(this.#waiting, waiter, () => Promise.withResolvers()).promise
+    return this.#waiting.getOrInsertComputed(waiter, () => Promise.withResolvers()).promise
   }
 
   #settle(waiter: boolean | Spreading, failure?: Failure): void {

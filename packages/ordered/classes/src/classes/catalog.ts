@@ -192,12 +192,12 @@ export class Catalog {
   /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
   async update<T extends ClassRecord | undefined>(
     name: string,
-    change: (record: ClassRecord | undefined) => T,
+    change: (record: ClassRecord | undefined) => T | Promise<T>,
     ownership: Ownership = {}
   ): Promise<T> {
     for (;;) {
       const { records, context } = await this.read()
-      const record = change(records.get(name))
+      const record = await change(records.get(name))
       if (record === undefined || record === records.get(name)) return record
       const changed = new Map([...records, [name, record]])
       if (await this.#write(changed, context, isGuarded(records.get(name)) ? ownership : {})) return record

@@ -4,16 +4,12 @@
 // (dht/objects/src/events/class-upgrade.ts). A constructor that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import {
-  declaredRules,
   decodeValue,
   encodeValue,
   hasReads,
-  meaningOf,
   NO_ATTACHMENTS,
-  OWN_LEVEL,
   orderedKey,
   PLAIN_VALUE_BYTES,
-  rulesOfLevel,
   sha256,
   warningsIn
 } from '@halley/model'
@@ -30,8 +26,13 @@ import {
   upgradeInput
 } from '@halley/objects'
 import type { ClassView } from './api.ts'
-import { changesOfMeaning, type Version } from './meaning-changes.ts'
 import type { ClassParts } from './parts.ts'
+import type { Description } from './record.ts'
+
+export interface Version extends Description {
+  /** Undefined if the cluster cannot supply it. */
+  readonly code: string | undefined
+}
 
 /** A version whose constructor has run. */
 interface Tried {
@@ -52,13 +53,10 @@ export async function changesOf(
     [...methods, ...queries].map((method) => method.name)
   const newMethods = without(methodsOf(next), methodsOf(former ?? next))
   const closed = without(methodsOf(former ?? next), methodsOf(next))
-  const readByAll = parts.readByAll?.() ?? OWN_LEVEL
-  const warnings = [...bundlerWarnings(former?.code, next.code), ...changesOfMeaning(former, next, readByAll)]
+  // The author has already had the bundler's warnings about the former version.
+  const warnings = without(warningsIn(next.code), warningsIn(former?.code ?? ''))
   if (next.code.includes('.webhook(') && !former?.code?.includes('.webhook('))
     warnings.push(...(parts.closedPaths?.(name) ?? []))
-  // A workflow's run keeps the rules (the sandbox's version of built-ins) that it began with. An instance gets those of the node that runs it.
-  const hasOlderMember = declaredRules(next.code) > rulesOfLevel(readByAll)
-  if (hasOlderMember && !next.isWorkflow && USES_STANDARDS.test(next.code)) warnings.push(MIXED_STREAMS)
   if (!next.ordered && hasReads(next.code))
     warnings.push(
       'comet.object fails in an always-writable class; only ordered ones can read other instances'
@@ -90,20 +88,6 @@ export function shareWarnings(
     `instances outside the share lack ${added.join(', ')}, so calls and messages that use that fail for them; deploy new methods to all instances before the code that uses them`
   ]
 }
-
-/** The warnings in the code that the author has not had with the former version. */
-function bundlerWarnings(former: string | undefined, code: string): string[] {
-  // The bundler's other kinds of notes apply only if a release before 0.3.0 has bundled the former code.
-  const isFromEarlierRelease = former !== undefined && !meaningOf(former).hasTrials
-  const applying = warningsIn(code).filter(({ kind }) => kind === 'warning' || isFromEarlierRelease)
-  const messages = applying.map(({ message }) => message)
-  const known = warningsIn(former ?? '').map(({ message }) => message)
-  return without(messages, known)
-}
-
-const USES_STANDARDS = /\b(?:(?:Readable|Writable|Transform)Stream|DOMException)\b/
-const MIXED_STREAMS =
-  'a node of the cluster runs 0.3.0, whose streams and DOMException do not follow the standard; calls that it serves behave differently until it is upgraded'
 
 /** Runs the constructor of a version. Undefined if its code is gone, or does not tell its fields. */
 export async function tried(

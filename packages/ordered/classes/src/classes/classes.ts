@@ -14,16 +14,12 @@ import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   CLASS_BYTES,
-  CRDT_MARK,
-  CRDT_TOO_NEW,
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
   isWorkflow,
-  LEVELS,
   LruMap,
   mergeTimers,
-  OWN_LEVEL,
   parseClassName,
   sha256,
   type Timer,
@@ -37,6 +33,7 @@ import { httpCalls } from '../calls/http.ts'
 import { receiverOf } from '../calls/reads.ts'
 import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
 import { TriedKeys } from '../dry-run/indexes.ts'
+import { checkRules } from '../old-data/workflow-rules.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
 import { roomPartsOf } from '../rooms/parts.ts'
@@ -59,14 +56,12 @@ import type {
 } from './api.ts'
 import { Arrivals } from './arrivals.ts'
 import { Catalog, type Records, usable } from './catalog.ts'
-import { changesOf, shareWarnings } from './changes.ts'
+import { changesOf, shareWarnings, type Version } from './changes.ts'
 import { guardOf } from './guard.ts'
 import { withDuplicates } from './index-status.ts'
 import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
-import type { Version } from './meaning-changes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
-import { refuseNewerFeatures } from './newer-features.ts'
 import { openWarnings, partialMark } from './open-network.ts'
 import { checkOwner, newOwner } from './owners.ts'
 import { type ClassParts, scan, scannerOf } from './parts.ts'
@@ -94,7 +89,6 @@ import { ShapeChecks } from './shape-checks.ts'
 import { type SourceParts, Sources } from './sources.ts'
 import { Stragglers } from './stragglers.ts'
 import { hashesIn, Sweeps } from './sweep.ts'
-import { type ExportedRules, refuseNewerRules, withChosenRules } from './workflow-rules.ts'
 
 /** Between attempts to fetch the sources of a new catalog. */
 const PREFETCH_MS = 2_000
@@ -103,6 +97,9 @@ const LONGEST_HOLD_MS = 3_600_000
 
 /** Changes the record of a class before a rollback deploys the code with this hash. */
 type Rollback = (record: ClassRecord, hash: string) => ClassRecord
+
+/** What loaded code says about itself. Only a workflow has `rules`. */
+type Described = Description & { readonly rules?: number | undefined }
 
 export class NodeClasses {
   readonly catalog: Catalog
@@ -227,7 +224,7 @@ export class NodeClasses {
   /** Deploys in four steps: check the code, collect warnings and try the indexes, store source and catalog, and wait until all nodes have it. */
   async #deploy(name: string, options: ClassOptions, rollback?: Rollback): Promise<ClassView> {
     const { dryRun } = options
-    const { code, aboutRules, description, before, after, change } = await this.#plan(name, options, rollback)
+    const { code, description, before, after, change } = await this.#plan(name, options, rollback)
     const former = takesCalls(before) ? await this.#latestVersion(before) : undefined
     const next = { ...description, code }
     const changes = await changesOf(this.#parts, name, former, next)
@@ -238,7 +235,6 @@ export class NodeClasses {
     const record = dryRun ? after : await this.sources.store(code, publish)
     const warnings = [
       ...(changes.warnings ?? []),
-      ...aboutRules,
       ...aboutQueries,
       ...shareWarnings(changes.newMethods, record),
       ...openWarnings(this.#parts, next, former === undefined, record.owner)
@@ -267,27 +263,23 @@ export class NodeClasses {
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw invalidRequest(`the share is ${percent}; a whole number from 1 to 100 is allowed`)
-    const { rules, unknownRules, ...description } = await this.#describe(name, options.code)
+    const { rules, ...description } = await this.#describe(name, options.code)
     const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
     const before = records.get(name)
     const former = !rollback && takesCalls(before) ? await this.#latestVersion(before) : undefined
-    const { code, warnings: aboutRules } = description.isWorkflow
-      ? withChosenRules(options.code, { rules, unknownRules }, former?.code)
-      : { code: codeToStore(options.code, former?.code), warnings: [] }
-    const readByAll = this.#parts.readByAll?.() ?? OWN_LEVEL
-    refuseNewerRules(code, readByAll)
-    if (readByAll < LEVELS.fields) refuseNewerFeatures(description, code)
+    const code = codeToStore(options.code, former?.code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
-    const change = (before: ClassRecord | undefined, trial?: UpgradeTrial): ClassRecord => {
+    const change = async (before: ClassRecord | undefined, trial?: UpgradeTrial): Promise<ClassRecord> => {
       const existing = unlessRemoved(before)
       checkOwner(this.#parts, `the class ${name}`, existing, options)
       const base = rollback && before !== undefined ? rollback(before, version.hash) : before
       const after = deployed(base, description, { ...version, ...(trial && { trial }) }, percent)
+      if (description.isWorkflow && !rollback) await checkRules(this.sources, name, before, { code, rules })
       // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
       const { owner } = existing ?? newOwner(this.#parts, options)
       return owner === undefined || after === before ? after : { ...after, owner, isGuarded: true }
     }
-    return { code, aboutRules, description, before, after: change(before), change }
+    return { code, description, before, after: await change(before), change }
   }
 
   /** The latest version with its code, if that is available. Missing code must not block the deploy that replaces it. */
@@ -301,7 +293,7 @@ export class NodeClasses {
   }
 
   /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
-  async #describe(name: string, source: string): Promise<Description & ExportedRules> {
+  async #describe(name: string, source: string): Promise<Described> {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
     this.#checkSize(Buffer.byteLength(source))
@@ -314,16 +306,13 @@ export class NodeClasses {
       ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
     })
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
-    const hasCrdtFields = 'handlers' in outcome && outcome.handlers.includes(CRDT_MARK)
-    if (hasCrdtFields && (this.#parts.readByAll?.() ?? OWN_LEVEL) < LEVELS.release09)
-      throw errorOf(CRDT_TOO_NEW)
     // The description is stored in the catalog, so it has a lower limit than other replies.
     const reply =
       'reply' in outcome && outcome.reply !== undefined
         ? decodeValue(outcome.reply, 'the reply', VALUE_BYTES)
         : null
-    const told = { ...(reply as Partial<Description & ExportedRules>) }
-    const { ordered, methods, queries = [], indexes, hasGrace, rules, unknownRules } = told
+    const told = { ...(reply as Partial<Described>) }
+    const { ordered, methods, queries = [], indexes, hasGrace, rules } = told
     if (indexes !== undefined && ordered === false)
       throw new HalleyError(
         'CODE_INVALID',
@@ -336,7 +325,7 @@ export class NodeClasses {
         methods,
         ...indexed,
         ...(hasGrace && { hasGrace: true }),
-        ...(isWorkflow(source) && { isWorkflow: true, rules, unknownRules })
+        ...(isWorkflow(source) && { isWorkflow: true, rules })
       }
     throw new HalleyError(
       'CODE_INVALID',

@@ -8,7 +8,7 @@
 //   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when no guarded class needs it.
 //   a page's piece
 //
-// A node of 0.4.0 sends no proof. So a class, or the list of releases, is guarded only from its first deploy through a later release.
+// A stored class or list of releases may lack `isGuarded`. It is guarded from its next deploy on.
 import {
   bareKey,
   CodedError,

@@ -15,14 +15,7 @@
 //   obstacle     a misfit that keeps the reader from answering
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError, unlessFails } from '@halley/local-client'
-import {
-  type ClassVersion,
-  type EncodedValue,
-  type Failure,
-  getOrInsert,
-  isTemporary,
-  parseStub
-} from '@halley/model'
+import { type ClassVersion, type EncodedValue, type Failure, isTemporary, parseStub } from '@halley/model'
 import { faultOf } from '../dry-run/indexes.ts'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { VersionView } from './api.ts'
@@ -168,7 +161,7 @@ export class IndexCopies {
 
   #memoryOf({ className, record }: Reading): Memory {
     const empty = (): Memory => ({ record, indexes: new Map(), copies: new Map(), copiedBytes: 0 })
-    return getOrInsert(this.#classes, className, empty)
+    return this.#classes.getOrInsertComputed(className, empty)
   }
 
   #computed(reading: Reading): Promise<Computed> {
@@ -177,7 +170,7 @@ export class IndexCopies {
     const rowsOf: RowsOf = (objects, known) =>
       this.#rowsOf(reading, instancesIn(className, objects), memory, known)
     const make = () => new ComputedIndex(this.#parts, className, rowsOf)
-    return getOrInsert(memory.indexes, nameOf(reading), make).read()
+    return memory.indexes.getOrInsertComputed(nameOf(reading), make).read()
   }
 
   async #fetch(className: string, keys: readonly string[]): Promise<Instance[]> {

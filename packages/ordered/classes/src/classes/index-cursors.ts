@@ -2,9 +2,9 @@
 // as Latin-1 text that sorts like them. A span is an interval of positions.
 //
 //   8 hex digits, position      a hash of the class and the key, so it serves any query in that order, also in reverse
-//   q, 8 hex digits, position   only read, from release 0.4.0. A hash of the query: its index, its direction, and the values and prefixes in its `where`
 //   s, tag, encrypted position  of a query with a filter. The tag covers the position and the hash of the query
 //
+// The hash of a query covers its index, its direction, and the values and prefixes in its `where`.
 // Bounds such as `gt`, lists and filters are not in the hash, because one like `{ gt: new Date() }` moves from page to page. That is safe,
 // since a cursor only ever narrows what the query selects.
 //
@@ -93,7 +93,7 @@ export function plainCursor(position: string, paging: Paging): string {
 }
 
 function plainPosition(cursor: string, paging: Paging): string {
-  const mark = cursor.startsWith('q') ? `q${queryHash(paging).slice(0, 8)}` : keyMark(paging)
+  const mark = keyMark(paging)
   return cursor.startsWith(mark) ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1') : ''
 }
 

@@ -210,7 +210,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     for (const [position, value] of answer.entries) {
       if (nominated.size === wanted) break
       entries.set(position, value)
-      if (!isInAny(position, spans) || mistypedField(position, types)) continue
+      if (mistypedField(position, types)) continue
       const item = checked(() => matchOf([position, value]))
       if (item !== undefined) nominated.set(position, item.id)
     }
@@ -234,8 +234,6 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   /** Returns false if there is a match that has no room. */
   const take = (entry: Attachment): boolean => {
     const [position, value] = entry
-    // While a member runs 0.3.0, the groups also return what lies between the spans.
-    if (!isInAny(position, spans)) return true
     const bytes = position.length + value.length
     if (mistypedField(position, types)) mistyped++
     else {

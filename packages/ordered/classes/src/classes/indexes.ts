@@ -21,7 +21,7 @@ import {
   indexId
 } from '@halley/class-model'
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
-import { CodedError, getOrInsert, isPlainObject, meaningOf, parseClassName } from '@halley/model'
+import { CodedError, isPlainObject, meaningOf, parseClassName } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/order'
 import type { VersionView } from './api.ts'
@@ -179,7 +179,7 @@ export class Indexes {
     const effort: Effort = { reads: 0, ranges: 0, entries: 0 }
     const { count, isProvisional } = await this.countEntries(className, index, range, only, undefined, effort)
     const record = effort.omitsOutdated && this.#catalog.records.get(className)
-    // Releases before 0.5.0 promised all instances or an error.
+    // Stored code may rely on all instances or an error.
     const breaksPromise =
       record && !meaningOf(await this.#parts.sources.get(latestOf(record).hash)).omitsFailedUpgrades
     if (isProvisional || breaksPromise) throw incomplete(`the count of the index ${index}`, className)
@@ -384,7 +384,7 @@ export class Indexes {
   }
 
   #variantsOf(className: string, record: ClassRecord): Variants {
-    return getOrInsert(this.#variants, record, () => variantsOf(className, record))
+    return this.#variants.getOrInsertComputed(record, () => variantsOf(className, record))
   }
 
   #current(className: string): Variants {

@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto'
 import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
 import { HalleyError } from '@halley/local-client'
-import { getOrInsert, isPlainObject, VALUE_DEPTH, type Value, withValueOnly } from '@halley/model'
+import { isPlainObject, VALUE_DEPTH, type Value, withValueOnly } from '@halley/model'
 import type { CallOptions, Classes, QueryOptions } from './api.ts'
 
 type Callable = Pick<Classes, 'call' | 'watch'>
@@ -30,7 +30,7 @@ export function objectOf<T = AnyClass>(
   id: string,
   options: CallOptions = {}
 ): Remote<T> {
-  const ofNode = getOrInsert(queues, classes, () => new Map())
+  const ofNode = queues.getOrInsertComputed(classes, () => new Map())
   const key = `${name}/${id}`
 
   async function call(method: string, given: readonly unknown[]): Promise<Value> {

@@ -56,7 +56,7 @@ export function adopted<T extends Owned>(parts: Parts, what: string, item: T, gi
   return { ...rest, ...importer } as T
 }
 
-/** The latest release that has an owner. Nodes of an older Halley add releases without one. */
+/** The latest release that has an owner. Later stored releases may lack one. */
 export function ownedRelease(releases: unknown): Owned | undefined {
   return Array.isArray(releases) ? releases.findLast((one) => typeof one?.owner === 'string') : undefined
 }

@@ -54,8 +54,6 @@ export interface ClassParts {
         readonly queriers?: readonly string[]
       }
     | undefined
-  /** The latest protocol level that all members read. Default: this node's own. */
-  readonly readByAll?: () => number
   /** Texts that survive a restart. A failed write only costs the next start a read over the network. */
   readonly cache: {
     read(name: string): string | undefined

@@ -16,14 +16,14 @@ export interface ClassRecord
   readonly state: ClassView['state'] | 'removed'
   /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
-  /** The progress of an unfinished sweep. It names its rollout (`rolloutOf`), because older nodes copy it into the next one. */
+  /** The progress of an unfinished sweep. It counts only for the rollout that it names (`rolloutOf`). */
   readonly progress?: Progress & { readonly rollout: string }
   readonly stall?: Stall
   /** The migrations that the sweep of the named rollout waits for. */
   readonly migrating?: Migrating & { readonly rollout: string }
   /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
   readonly former?: number
-  /** The code that ran before the last deploy, for the rollback of its release. Absent if an older node has made that deploy. */
+  /** The code that ran before the last deploy, for the rollback of its release. A stored record may lack it. */
   readonly previous?: Running
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
   readonly round?: number

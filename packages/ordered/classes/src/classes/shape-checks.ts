@@ -2,14 +2,14 @@
 // A node learns the shape (the fields) of a version by running its constructor. It does that once, and only when it meets two different codes.
 // If the entries fit, `missing` has the values of added fields that the reader must fill in, and `isPresumed` says that the fit rests on a sample of upgrades.
 
-import { type ClassVersion, decodeValue, FieldReader, getOrInsert, LruMap, type Value } from '@halley/model'
+import { type ClassVersion, decodeValue, FieldReader, LruMap, type Value } from '@halley/model'
+import { upgradeNotesOf } from '../old-data/upgrade-notes.ts'
 import type { VersionView } from './api.ts'
 import { tried } from './changes.ts'
 import { definitionsOf } from './index-variants.ts'
 import type { ClassRecord } from './record.ts'
 import { type Fit, fitOf, type Shape } from './shapes.ts'
 import type { SourceParts } from './sources.ts'
-import { upgradeNotesOf } from './upgrade-notes.ts'
 
 /** Why the entries of one version cannot be read. Unlike in shapes.ts, `misfit` is a whole clause. */
 export interface Misfit {
@@ -74,7 +74,7 @@ export class ShapeChecks {
   ): Promise<Shape> {
     const { version, hash } = given
     const first = record.versions.find((one) => one.hash === hash) ?? given
-    const reading = getOrInsert(this.#shapes, hash, () => this.#read(hash, code))
+    const reading = this.#shapes.getOrInsertComputed(hash, () => this.#read(hash, code))
     let shape = UNKNOWN
     try {
       shape = await reading
@@ -105,7 +105,7 @@ export class ShapeChecks {
   }
 }
 
-/** Guesses the instances' versions from the class's record, for groups that have not counted them by version, as while a node runs release 0.3.0. */
+/** Guesses the instances' versions from the class's record, if groups have not counted them by version. */
 function presumedVersions(record: ClassRecord): readonly ClassVersion[] {
   const { versions, stable, percent, state, failures, round } = record
   // `stable` is the version outside a canary, and otherwise the latest. After a sweep without failures, no instance has an earlier one.

@@ -20,8 +20,8 @@
 import type { IndexDefinition, IndexDefinitions } from '@halley/class-model'
 import type { Value } from '@halley/model'
 import type { ClassFields } from '@halley/objects'
+import { hasNewWrite, type UpgradeNotes } from '../old-data/upgrade-notes.ts'
 import type { UpgradeTrial } from './api.ts'
-import { hasNewWrite, type UpgradeNotes } from './upgrade-notes.ts'
 
 /** From this many instances on, a trial is trusted that the upgrade moves no entry. A smaller class is cheap to copy, so its queries are always exact. */
 export const LARGE_CLASS = { instances: 1_000 }
@@ -77,7 +77,7 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
   return { missing, isPresumed: reader.fields?.hasOnUpgrade !== false }
 }
 
-/** Like `fitOf`, for an instance whose upgrade fails. The notes of old bundles stand in for a trial on that instance. */
+/** Like `fitOf`, for an instance whose upgrade fails. A stored bundle's notes stand in for a trial on it. */
 export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   const [from, to] = [instance.notes, reader.notes]
   if (!from || !to) return { misfit: 'does not list what its upgrade writes' }

@@ -16,7 +16,6 @@ import {
   CodedError,
   DEPLOYED_CLASS_BYTES,
   type Failure,
-  getOrInsert,
   interned,
   LruMap,
   NO_USAGE,
@@ -82,9 +81,9 @@ export class Sources {
     return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
-  /** The code that runs an upgrade. A bundle from an earlier release of Halley gets the current upgrade logic, if it stays within CLASS_BYTES. */
+  /** The code that runs an upgrade. A stored bundle gets the current logic, if it stays within CLASS_BYTES. */
   #forUpgrade(hash: string, source: string): string {
-    return getOrInsert(this.#upgrading, hash, () => {
+    return this.#upgrading.getOrInsertComputed(hash, () => {
       const current = withCurrentUpgrade(source)
       return Buffer.byteLength(current) > CLASS_BYTES ? source : current
     })

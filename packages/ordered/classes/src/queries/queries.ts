@@ -22,7 +22,6 @@ import {
   type Caller,
   decoderOf,
   type Failure,
-  getOrInsert,
   markUndefined,
   meaningOf,
   parseClassName,
@@ -200,7 +199,7 @@ export class Queries {
   #watchesOf(className: string): Watches {
     const make = () =>
       new Watches({ ...this.#parts, indexes: this.#indexes, reads: this.#reads, run: this.#run })
-    return getOrInsert(this.#watches, className, make)
+    return this.#watches.getOrInsertComputed(className, make)
   }
 
   /**
@@ -329,7 +328,7 @@ export class Queries {
   }
 }
 
-/** Releases before 0.5.0 promised that a query has all instances or fails, so the code that they have compiled gets nothing less. */
+/** For stored code that relies on a query having all instances or failing (`omitsFailedUpgrades`). */
 function withoutOmissions(host: RunHost, source: string): RunHost {
   const answer: RunHost['answer'] = async (question) => {
     const found = await host.answer(question)

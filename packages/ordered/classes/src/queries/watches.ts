@@ -9,7 +9,7 @@
 // A watch is due when an index that it has read may have changed. It first repeats its queries, and runs the function only if an answer
 // differs. It also runs when an instance that it has read gives another result. A function that reads the clock, or has failed, runs at
 // intervals too.
-import { type Caller, defined, getOrInsert, type Millis, type SeenRead } from '@halley/model'
+import { type Caller, defined, type Millis, type SeenRead } from '@halley/model'
 import { FollowedReads, type InstanceReads } from '../calls/reads.ts'
 import type { Indexes } from '../classes/indexes.ts'
 import type { ClassParts } from '../classes/parts.ts'
@@ -123,7 +123,7 @@ export class Watches {
       watch.runAt = 0
       void this.#runRounds()
     }
-    const watch: Watch = getOrInsert(this.#watches, id, () => ({
+    const watch: Watch = this.#watches.getOrInsertComputed(id, () => ({
       ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
       ...{ result: undefined, asked: [], runAt: 0, isRunning: false },
       followed: new FollowedReads(this.#init.reads, rerun)
@@ -223,7 +223,7 @@ export class Watches {
   }
 
   #ask(question: Question, round: Round, payer: Watcher): Asked {
-    return getOrInsert(round.asked, question.id, () => ({
+    return round.asked.getOrInsertComputed(question.id, () => ({
       question,
       changes: this.#changesOf(question),
       answer: ask(this.#init.indexes, question).then((answer) => {
@@ -238,7 +238,7 @@ export class Watches {
     const { className, index } = question
     // A run may outlive the last watcher.
     if (this.#watches.size === 0) return -1
-    const followed = getOrInsert(this.#indexes, indexOf(question), () => ({
+    const followed = this.#indexes.getOrInsertComputed(indexOf(question), () => ({
       changes: 0,
       stop: this.#init.indexes.api.watchIndex(className, index, () => {
         followed.changes++

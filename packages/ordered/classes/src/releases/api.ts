@@ -61,7 +61,7 @@ export interface Release {
     /** During a canary: the percentage of the instances that have the code `share`. */
     readonly percent?: number
   }[]
-  /** The names of the classes that its deploy has changed. Absent if an older node has made the release. */
+  /** The names of the classes that its deploy has changed. A stored release may lack it. */
   readonly changed?: readonly string[]
   /** The web page of the release, if it has one. */
   readonly page?: {

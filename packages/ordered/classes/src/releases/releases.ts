@@ -225,7 +225,7 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
   const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)
-  // `retiredPages` is normally on the latest release, but not if a node of 0.3.0 has added that release.
+  // `retiredPages` is normally on the latest release, but a stored list may have it on an earlier one.
   const retired = releases.flatMap((one) => one.retiredPages ?? [])
   const leaving = surplus?.page?.hash
   const retiredPages = [
@@ -286,7 +286,7 @@ function beforeDeploy(
     if (!isDeployedSince(view, recorded === undefined ? current.at : 0)) return [code]
     const previous = previousOf(code.name)
     if (previous !== undefined) return [{ name: code.name, ...previous }]
-    // An older node records no `previous`. Then the last earlier version counts that reached all instances, and so has no `percent`.
+    // A stored record may lack `previous`. Then the last version counts that reached all instances.
     const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
     return former === undefined ? (recorded ? [recorded] : []) : [{ name: code.name, hash: former.hash }]
   }
@@ -314,7 +314,7 @@ function differing(classes: readonly Code[], release: Release | undefined): stri
 }
 
 function isSameCode(one: Code, other: Code): boolean {
-  // Older nodes record a canary without its percentage.
+  // A stored release may have a canary without its percentage.
   const isSameShare =
     one.share === other.share && (!one.percent || !other.percent || one.percent === other.percent)
   return one.name === other.name && one.hash === other.hash && isSameShare

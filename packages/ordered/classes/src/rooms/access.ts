@@ -6,19 +6,11 @@
 // A connection also ends if a read stays out of reach, because its access may have been taken away meanwhile.
 //
 // An `onJoin` that reads nothing, before and after a deploy, decides only about newcomers. It may refuse everybody once a game has begun, and
-// a deploy must not end that game. The same holds for any `onJoin` that a release before 0.5.0 has compiled, because those checked nothing.
+// a deploy must not end that game. The same holds for stored code without `rechecksConnections`.
 //
 // A check is sent as an emit. An emit cannot write, so the error METHOD_WRITES means that `onJoin` has admitted the client.
 import { HalleyError } from '@halley/local-client'
-import {
-  type ClassVersion,
-  hasReads,
-  LEVELS,
-  meaningOf,
-  OWN_LEVEL,
-  type SeenRead,
-  seenRead
-} from '@halley/model'
+import { type ClassVersion, hasReads, meaningOf, type SeenRead, seenRead } from '@halley/model'
 import { retryOf } from '@halley/model/retries'
 import type { Reader } from '../calls/reads.ts'
 import { takesCalls, targetOf } from '../classes/record.ts'
@@ -146,8 +138,7 @@ export class Access {
   /** Ends the connection after a failed check. Changed info or an outage leaves the client its grace period. A refusal by `onJoin` does not. */
   #leaveAfter({ code, details }: HalleyError): void {
     const isRefused = details.method !== undefined && code !== 'NOT_JOINED'
-    const isUnderstood = (this.#parts.readByAll?.() ?? OWN_LEVEL) >= LEVELS.release05
-    this.#connection.leave(isRefused && isUnderstood ? 'refused' : 'expired')
+    this.#connection.leave(isRefused ? 'refused' : 'expired')
   }
 
   get #isOver(): boolean {

@@ -9,7 +9,7 @@ type OfClasses = Pick<Calls, 'call' | 'reads'> & { readonly catalog: Catalog }
 
 export type RoomParts = RoomServices &
   OfClasses &
-  Pick<SourceParts, 'self' | 'sources' | 'steady' | 'sleep' | 'stopping' | 'readByAll'>
+  Pick<SourceParts, 'self' | 'sources' | 'steady' | 'sleep' | 'stopping'>
 
 export function roomPartsOf(parts: SourceParts, classes: OfClasses): RoomParts {
   const { rooms = { ask: refuse, groups: refuse, random: refuse, count: refuse } } = parts

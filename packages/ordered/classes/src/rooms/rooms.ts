@@ -8,7 +8,6 @@ import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
 import { type CallOptions, type CallResult, checked, errorOf, HalleyError } from '@halley/local-client'
 import {
   defined,
-  getOrInsert,
   instanceKey,
   JOIN_METHOD,
   type Key,
@@ -153,7 +152,7 @@ export class NodeRooms implements RoomCommands {
   }
 
   #groupOf(index: number): Group {
-    return getOrInsert(this.#groups, index, () => ({
+    return this.#groups.getOrInsertComputed(index, () => ({
       subscription: new Subscription(this.#parts, index),
       joinsInFlight: 0,
       waiting: new Map()
@@ -170,7 +169,10 @@ export class NodeRooms implements RoomCommands {
       refuse(`this node has ${CONNECTIONS} connections of rooms, and takes no more`, CONNECTIONS)
     if (visitor !== undefined) {
       const [now, count] = [this.#parts.steady(), this.#visitors.get(visitor) ?? 0]
-      const joins = getOrInsert(this.#visitorJoins, visitor, () => new TokenBucket(VISITORS.joins, now))
+      const joins = this.#visitorJoins.getOrInsertComputed(
+        visitor,
+        () => new TokenBucket(VISITORS.joins, now)
+      )
       if (count >= VISITORS.connections)
         refuse(
           `this address has ${count} connections of rooms at this node, and gets no more`,
@@ -202,7 +204,7 @@ export class NodeRooms implements RoomCommands {
 
 async function takeTurn(group: Group, source: Source, task: () => Promise<unknown>): Promise<void> {
   if (group.joinsInFlight < JOINS_IN_FLIGHT) group.joinsInFlight++
-  else await new Promise<void>((resolve) => getOrInsert(group.waiting, source, () => []).push(resolve))
+  else await new Promise<void>((resolve) => group.waiting.getOrInsert(source, []).push(resolve))
   await task().finally(() => passTurn(group))
 }
 

@@ -10,7 +10,7 @@
 import type { RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import { errorOf, HalleyError, STOPPING } from '@halley/local-client'
-import { type FailedResponse, type Failure, getOrInsert, type Key, type ResultDecoder } from '@halley/model'
+import type { FailedResponse, Failure, Key, ResultDecoder } from '@halley/model'
 import {
   ANNOUNCED,
   type Announcement,
@@ -104,7 +104,7 @@ export class Subscription implements Upstream {
 
   #room(key: Key): Room {
     const empty = (): Room => ({ connections: new Map(), named: new Set(), peers: new Peers() })
-    return getOrInsert(this.#rooms, key, empty)
+    return this.#rooms.getOrInsertComputed(key, empty)
   }
 
   async #ask(query: RoomQuery): Promise<RoomResult | Failure> {

@@ -11,19 +11,14 @@ type Evaluated = Outcomes | Promise<Outcomes>
 const OF_THE_CODE =
   /^(?:(?:INSTRUCTIONS|STEPS|MEMORY|STACK)_EXCEEDED|STATE_TOO_LARGE|VALUE_INVALID|VALUE_TOO_LARGE|SEND_INVALID|ROW_TOO_LARGE)$/
 
-/** For a run with rules that this node does not know, as after a downgrade. The event is retried, like any that is not its handler's fault. */
+/** For a run with unknown rules. The event is retried, like any that is not its handler's fault. */
 const TOO_NEW: Failure = {
   code: 'CLASS_UNAVAILABLE',
-  message: 'the run has begun under a later release of Halley, and pauses until this node is upgraded'
+  message: 'this node lacks the rules of the run, which pauses until the node is upgraded'
 }
 
-/** @param readByAll the lowest protocol level of the members */
-export function evaluateRun(
-  asked: Invocation,
-  readByAll: number,
-  evaluate: (invocation: Invocation) => Evaluated
-): Evaluated {
-  const rules = rulesFor(asked, readByAll)
+export function evaluateRun(asked: Invocation, evaluate: (invocation: Invocation) => Evaluated): Evaluated {
+  const rules = rulesFor(asked)
   if (rules > LATEST_RULES) return [{ ok: false, failure: TOO_NEW, usage: NO_USAGE }]
   const caller = asked.isVisitor ? { ...asked.caller, isVisitor: true } : asked.caller
   const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }

@@ -54,7 +54,7 @@ export type RunCounts = Readonly<{
 
 const INDEX = 'runs'
 
-/** A workflow that an earlier release of Halley has deployed lacks this index. */
+/** A stored version of a workflow may lack this index. */
 const FAILED_CLEANUPS = 'failedCleanups'
 
 /** How many runs of a page are asked for their status at once. */
@@ -78,7 +78,7 @@ export async function listRuns(
       : await index.query(name, INDEX, { ...range, where: state && { state } })
   if (page === undefined)
     throw invalidRequest(
-      `an earlier release has deployed ${name}; deploy it again to list its failed cleanups`
+      `the deployed version of ${name} has no index of failed cleanups; deploy it again to list them`
     )
   const indexed = page.items.map(runOf)
   const runs = state === 'cleanup-failed' ? indexed : await withOwnErrors(index, name, indexed)

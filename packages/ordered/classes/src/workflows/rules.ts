@@ -6,11 +6,9 @@ import {
   declaredRules,
   decodeBoxed,
   type EncodedValue,
-  getOrInsert,
   LruMap,
   PLAIN_VALUE_BYTES,
   RULES,
-  rulesOfLevel,
   withRules
 } from '@halley/model'
 import type { Invocation } from '@halley/objects'
@@ -26,22 +24,18 @@ export function fieldsOfRun(
   return (state && (decodeBoxed(state, 'the state', PLAIN_VALUE_BYTES) as object | null)) ?? {}
 }
 
-/** @param readByAll the lowest protocol level of the members, any of which may have to continue a round that begins now */
-export function rulesFor({ state, hash, source }: Invocation, readByAll: number): number {
+export function rulesFor({ state, hash, source }: Invocation): number {
   const run = fieldsOfRun(state)
   const hasBegun = run.state !== undefined && !run.isRestarting
-  if (hasBegun) return run.rules ?? RULES.first
-  const rules = declaredBy(hash, source)
-  // Code that declares its cleanup cannot run under other rules. An older member pauses such a run.
-  return rules >= RULES.declaredCleanup ? rules : Math.min(rules, rulesOfLevel(readByAll))
+  return hasBegun ? (run.rules ?? RULES.first) : declaredBy(hash, source)
 }
 
 /** The code of the invocation, declaring these rules. */
 export function sourceUnder({ hash, source }: Invocation, rules: number): string {
   if (rules === declaredBy(hash, source)) return source
-  return getOrInsert(revised, `${rules} ${hash}`, () => withRules(source, rules))
+  return revised.getOrInsertComputed(`${rules} ${hash}`, () => withRules(source, rules))
 }
 
 function declaredBy(hash: string, source: string): number {
-  return getOrInsert(declared, hash, () => declaredRules(source))
+  return declared.getOrInsertComputed(hash, () => declaredRules(source))
 }

@@ -227,7 +227,7 @@ async function finalStatusOf(options: NodeOptions, name: string, terminal: Termi
     let view = (await retries.get<ClassList>('/v1/classes')).classes.find((one) => one.name === name)
     if (view === undefined) return statusOf(options, name)
     if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
-      // The sweep of a node of 0.3.0 does not wait for migrations, so only the status can tell.
+      // The list has what the last sweep saw, and the status what the instances have now.
       const status = await statusOf(options, name)
       // If stuck migrations have just ended, the sweep may have more to do.
       const isFinal = status.migrating === undefined ? !isStuck(view) : isStuck(status)

@@ -4,7 +4,6 @@ import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
 import {
   askAsOwner,
-  CliError,
   type Command,
   checkOwner,
   classArgument,
@@ -178,11 +177,6 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   if (!isWhole && !options.json && (await settingsOf(folder)).page !== undefined)
     terminal.err('note: the page stays as it is until a deploy without --percent')
   const page = isWhole ? await buildPage(folder) : undefined
-  if (page !== undefined && releases === undefined)
-    throw new CliError(
-      'CLASSES_ABSENT',
-      'the node runs a version that serves no pages, so nothing was deployed; update it'
-    )
   for (const warning of page?.notes ?? []) note(deploy, warning)
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
@@ -200,8 +194,7 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
   const names = plans.map(({ name }) => name)
   // A canary is recorded only as the successor of a release.
-  const isRecorded =
-    releases && (isWhole || releases.length > 0) && (await mayChange(options, ownerOf(releases)))
+  const isRecorded = (isWhole || releases.length > 0) && (await mayChange(options, ownerOf(releases)))
   const release = isRecorded ? await addRelease(options, names, page) : undefined
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
   if (options.json) {
@@ -243,7 +236,7 @@ async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<vo
   // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the deploy before it.
   const releases = await releasesAt(options)
   const names = compiled.map(({ name }) => name)
-  if (releases?.length && (await mayChange(options, ownerOf(releases)))) await addRelease(options, names)
+  if (releases.length > 0 && (await mayChange(options, ownerOf(releases)))) await addRelease(options, names)
   await report(deploy, deployed)
   notePauses(deploy, deployed)
 }

@@ -2,7 +2,6 @@
 // A class's `share` in a release is its canary: code that only some instances run.
 
 import {
-  CliError,
   type Command,
   columns,
   latestVersion,
@@ -29,11 +28,6 @@ export function addRollback(program: Command, terminal: Terminal): void {
     .examples('halley rollback', 'halley rollback --list')
     .action(async (options: NodeOptions & { readonly list?: boolean }) => {
       const releases = await releasesAt(options)
-      if (releases === undefined)
-        throw new CliError(
-          'CLASSES_ABSENT',
-          'the node runs a version without releases; use "halley class rollback"'
-        )
       if (options.list) return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
       const body = await postJson(options, `${RELEASES_PATH}/rollback`)
       const { release, classes } = body as { release: Release; classes: ClassView[] }

@@ -199,7 +199,7 @@ export class Review {
   }
 
   async #checkPage({ value }: Exported): Promise<void> {
-    const now = currentOf((await releasesAt(this.#options)) ?? [])
+    const now = currentOf(await releasesAt(this.#options))
     if (now && Array.isArray(value) && now.page?.hash !== currentOf(value as Release[])?.page?.hash)
       this.#tell('the earlier page is served again; "halley deploy" publishes the present one')
   }

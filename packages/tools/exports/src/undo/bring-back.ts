@@ -147,7 +147,7 @@ export async function bringBack(
       await wanted.save?.note('cancelled', [])
       if ((await pause?.end()) === false)
         throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
-      if (plan.release !== undefined) await returnToRelease(options, plan.release, terminal)
+      if (plan.release !== undefined) await returnToRelease(options, plan.release)
       return plan
     } catch (error) {
       await pause?.end()

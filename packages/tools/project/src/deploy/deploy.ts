@@ -3,11 +3,10 @@
 //
 //   files ──compileAll──► code ──plan──► what is new, changed or unchanged, and that the node would take it ──apply──► deployed
 
-import { CliError, lacksDryRuns, nameOfFile, quoted, readCode } from '@halley/cli-kit'
-import { CodedError, classNameOf, mayInheritRules, RULES, sha256, workflowUnder } from '@halley/model'
+import { CliError, nameOfFile, quoted, readCode } from '@halley/cli-kit'
+import { CodedError, classNameOf, sha256 } from '@halley/model'
 import type { Classes, ClassView } from 'halley'
-import { errorIn, failure } from '../trial/show.ts'
-import { load } from '../trial/warnings.ts'
+import { errorIn } from '../trial/show.ts'
 
 /** `node.classes`, or the same over HTTP (remote.ts). */
 export type Cluster = Pick<Classes, 'list' | 'deploy' | 'tryUpgrade'>
@@ -20,8 +19,8 @@ export interface Compiled {
 
 export interface Plan extends Compiled {
   readonly change: 'new' | 'changed' | 'unchanged'
-  /** The class as the deploy would leave it. Absent if the node runs a version without dry runs. */
-  readonly view?: ClassView
+  /** The class as the deploy would leave it. */
+  readonly view: ClassView
 }
 
 export interface Deployed extends Compiled {
@@ -53,11 +52,7 @@ export async function compileAll(files: readonly string[], chosenName?: string):
 
 /** Whether a deploy would leave the class as it is. A canary's percentage never falls, and a paused version stays paused. */
 export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
-  // A workflow may inherit its replay rules from the deployed version. The node writes those into the code, so any of them may be in the hash.
-  const stored = mayInheritRules(code)
-    ? Object.values(RULES).map((rules) => workflowUnder(code, rules))
-    : [code]
-  return stored.some((one) => keeps(view, sha256(one), percent))
+  return keeps(view, sha256(code), percent)
 }
 
 function keeps(view: ClassView, hash: string | undefined, percent: number): boolean {
@@ -83,10 +78,7 @@ export async function plan(all: readonly Compiled[], cluster: Cluster, percent =
       const isKept = view !== undefined && keeps(view, next.versions.at(-1)?.hash, percent)
       plans.push({ ...one, change: isKept ? 'unchanged' : change, view: next })
     } catch (error) {
-      if (!lacksDryRuns(error)) throw refusal(file, error, ['nothing was deployed'])
-      const outcome = await load(code)
-      if (!outcome.ok) throw failure(file, outcome)
-      plans.push({ ...one, change })
+      throw refusal(file, error, ['nothing was deployed'])
     }
   }
   return plans

@@ -34,20 +34,18 @@ const NOT_TRIED = [
   'the methods'
 ]
 
-/** @throws CliError UPGRADE_FAILED, INSTANCES_INCOMPLETE, CLASSES_ABSENT */
+/** @throws CliError UPGRADE_FAILED, INSTANCES_INCOMPLETE */
 export async function dryRun(
   plans: readonly Plan[],
   cluster: Cluster,
   options: DryRunOptions,
   terminal: Terminal
 ): Promise<void> {
-  if (plans.some(({ view }) => view === undefined))
-    throw new CliError('CLASSES_ABSENT', 'the node runs a version without dry runs of classes; update it')
   const results = []
   for (const plan of plans) {
     const { name, file, change, view } = plan
     const { next, ...tried } = change === 'changed' ? await tryAll(plan, cluster, options, terminal) : NOTHING
-    const { newMethods = [], warnings = [] } = view ?? {}
+    const { newMethods = [], warnings = [] } = view
     results.push({ name, file, change, newMethods, warnings, ...tried, isSample: next !== undefined })
     if (options.json) continue
     terminal.out(show(plan, tried, next !== undefined))
@@ -120,10 +118,10 @@ function merged<T extends { readonly instances: number }>(
 function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample: boolean): string {
   if (change === 'unchanged') return `${name} has not changed`
   if (change === 'new') return `${name} would be created from ${file}`
-  if (view?.isWorkflow)
+  if (view.isWorkflow)
     return `${name} would get version ${latestVersion(view)} from ${file}; runs that have begun keep their code`
   const { tried, changed, failed, differences, failures, unindexed } = result
-  const opened = view?.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
+  const opened = view.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
   const missing = unindexed ? `, ${grouped(unindexed)} would be missing from an index` : ''
   const shownFailures = failures.slice(0, SHOWN_FAILURES)
   const rows = [
@@ -135,7 +133,7 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
     ])
   ]
   return [
-    printableLine(`${name} would get version ${view && latestVersion(view)} from ${file}${opened}`),
+    printableLine(`${name} would get version ${latestVersion(view)} from ${file}${opened}`),
     `  tried ${plural(tried, 'instance')}: ${grouped(changed)} would change, ${grouped(failed)} would fail${missing}`,
     ...(rows.length === 0 ? [] : [columns(rows.map((row) => row.map(printableLine)))]),
     ...(isSample ? ['  There are more instances; a larger --sample tries them.'] : []),
@@ -150,13 +148,11 @@ function duplicateWarnings({ duplicates = [] }: TriedUpgrade): string[] {
   )
 }
 
-function gapsOf({ skipped, unfinished = [], unindexed }: TriedUpgrade): string[] {
+function gapsOf({ skipped, unfinished = [] }: TriedUpgrade): string[] {
   const naming = (ids: readonly string[], why: string) => ids.length > 0 && `${why}: ${ids.join(', ')}`
   return [
     naming(skipped, 'not tried, because their rows take over 64 MiB'),
-    naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps'),
-    unindexed === undefined &&
-      'not tried, because the node runs 0.3.0: indexes, the limits of timers and sends, and migrations beyond their first step'
+    naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps')
   ].filter((gap) => gap !== false)
 }
 

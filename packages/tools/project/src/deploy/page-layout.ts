@@ -1,5 +1,5 @@
 // Arranges the files of a project's built web page as the nodes store them: below the page's base path, and with its settings in one more
-// file. A node of Halley 0.3.0 does not read the settings, but still finds each file at its address.
+// file.
 
 import { HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/class-model'
 import { decodeText } from '@halley/model'
@@ -37,9 +37,6 @@ export function layOut(
   const has = (path: string): boolean => files.has(path)
   const base = chosenBase ?? baseOf(decodeLoosely(index), has)
   const contents = new Map(Array.from(files, ([path, bytes]) => [base + path, bytes]))
-  // A node of 0.3.0 looks for these only at the root.
-  for (const [path, bytes] of files)
-    if (path === 'index.html' || path === '404.html') contents.set(path, bytes)
 
   const settings: PageSettings = {
     base,

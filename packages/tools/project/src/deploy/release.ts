@@ -11,8 +11,7 @@ import {
   postJson,
   reworded,
   type Target,
-  type Terminal,
-  unless
+  type Terminal
 } from '@halley/cli-kit'
 import { eachOf } from '@halley/clock'
 import type { ClassView, Release } from 'halley'
@@ -23,17 +22,15 @@ export const RELEASES_PATH = '/v1/releases'
 /** Uploads in flight. */
 const WIDTH = 4
 
-/** Undefined if the node runs a version without releases. */
-export async function releasesAt(target: Target): Promise<readonly Release[] | undefined> {
-  const list = await getJson<{ releases: Release[] }>(target, RELEASES_PATH).catch(unless('ROUTE_UNKNOWN'))
-  return list?.releases
+export async function releasesAt(target: Target): Promise<readonly Release[]> {
+  return (await getJson<{ releases: Release[] }>(target, RELEASES_PATH)).releases
 }
 
-export function currentOf(releases: readonly Release[] = []): Release | undefined {
+export function currentOf(releases: readonly Release[]): Release | undefined {
   return releases.findLast(({ isRolledBack }) => !isRolledBack)
 }
 
-export function ownerOf(releases: readonly Release[] = []): string | undefined {
+export function ownerOf(releases: readonly Release[]): string | undefined {
   return releases.findLast(({ owner }) => owner !== undefined)?.owner
 }
 
@@ -62,8 +59,6 @@ export function addRelease(target: Target, classes: readonly string[], page?: Pa
 export interface EarlierRelease {
   readonly number: number
   readonly hasOtherPage: boolean
-  /** The release comes right before the current one. */
-  readonly isPrevious: boolean
 }
 
 /** For an undo: the latest release that has the code to which these classes return. Undefined if that is the current release, or there is none. */
@@ -71,7 +66,7 @@ export async function earlierRelease(
   target: Target,
   classes: readonly ClassView[]
 ): Promise<EarlierRelease | undefined> {
-  const releases = (await releasesAt(target)) ?? []
+  const releases = await releasesAt(target)
   const inForce = releases.filter((one) => !one.isRolledBack)
   const current = inForce.at(-1)
   if (current === undefined || !(await mayChange(target, ownerOf(releases)))) return undefined
@@ -86,25 +81,12 @@ export async function earlierRelease(
   const earlier = inForce.findLast(fits) ?? releases.findLast(fits)
   if (earlier === undefined || earlier === current) return undefined
   const hasOtherPage = current.page?.hash !== earlier.page?.hash
-  return { number: earlier.number, hasOtherPage, isPrevious: earlier === inForce.at(-2) }
+  return { number: earlier.number, hasOtherPage }
 }
 
 /** Serves the page of that release again. Classes keep the code that they have. */
-export async function returnToRelease(
-  target: Target,
-  { number, isPrevious }: EarlierRelease,
-  terminal: Terminal
-): Promise<void> {
-  try {
-    await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {})
-  } catch (error) {
-    if (!(error instanceof CliError && error.message.includes('unknown query parameter'))) throw error
-    if (isPrevious) await postJson(target, `${RELEASES_PATH}/rollback`)
-    else
-      terminal.err(
-        'note: the page stays, because a node of 0.3.0 can go back only one release; deploy it again'
-      )
-  }
+export async function returnToRelease(target: Target, { number }: EarlierRelease): Promise<void> {
+  await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {})
 }
 
 export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {

@@ -2,7 +2,6 @@
 
 import { ask, type ClassList, classPath, getJson, type Target, withQuery } from '@halley/cli-kit'
 import type { ClassView, TriedUpgrade } from 'halley'
-import { messagesIn } from '../trial/warnings.ts'
 import type { Cluster } from './deploy.ts'
 
 /** The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its limits allow. */
@@ -13,9 +12,7 @@ export function remoteClasses(target: Target): Cluster {
     list: async () => (await getJson<ClassList>(target, '/v1/classes')).classes,
     deploy: async (name, { code, ...query }) => {
       const path = withQuery(classPath(name), query)
-      const { body } = await ask<ClassView>(target, { method: 'PUT', path, body: { code } })
-      // Nodes of earlier versions report no warnings.
-      return { warnings: messagesIn(code), ...body }
+      return (await ask<ClassView>(target, { method: 'PUT', path, body: { code } })).body
     },
     tryUpgrade: async (name, { code, ...query }) => {
       const path = withQuery(classPath(name, 'try-upgrade'), query)

@@ -21,7 +21,7 @@ export async function warnAbout(
   if (file === undefined || code === undefined) return {}
   const warnings = await check(code, ordered)
   const notes = warnings.map((warning) => `note: ${showWarning(file, warning)}`)
-  if (!json) for (const line of [...showWarnings(messagesIn(code)), ...notes]) terminal.err(line)
+  if (!json) for (const line of [...showWarnings(warningsIn(code)), ...notes]) terminal.err(line)
   return warnings.length === 0 ? {} : { warnings }
 }
 
@@ -43,11 +43,6 @@ export function withNodeWarnings(
   if (!json) for (const warning of added) terminal.err(`note: ${showWarning(file ?? 'the code', warning)}`)
   const warnings = [...added, ...known]
   return warnings.length === 0 ? {} : { warnings }
-}
-
-/** The warnings that the bundler has left in the code. */
-export function messagesIn(code: string): string[] {
-  return warningsIn(code).map(({ message }) => message)
 }
 
 /** Loads the code with the highest limits, so that it fails only if every node would refuse it. */

@@ -83,7 +83,7 @@ export function evaluateJob(
 
 /** Runs an event of a workflow. A workflow that is still replaying its journal keeps its cached heap: it would never finish otherwise. */
 function evaluateWorkflow(sandbox: Sandbox, invocation: Invocation, node: NodeFacts) {
-  return evaluateRun(invocation, node.readByAll?.() ?? Infinity, (one) => {
+  return evaluateRun(invocation, (one) => {
     const dropsCache = node.dropsCache && !isRunBehind(one) ? node.dropsCache : undefined
     return evaluateBatch(sandbox, [one], { ...node, recollections: undefined, dropsCache })
   })

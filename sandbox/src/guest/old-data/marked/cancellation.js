@@ -8,17 +8,26 @@
 //   frame    one call of an async function or of a callback. It knows whether its code is cleanup (frames.js)
 //   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether they may continue (cleanup.js)
 //   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that the code has set
-//   series   requests with one such key, which count as one call in flight (../steps.js)
-//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again (../inputs.js)
+//   series   requests with one such key, which count as one call in flight (../../workflows/steps.js)
+//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again (../../workflows/inputs.js)
 /** @import { Frame } from './frames.js' */
-/** @import { Turns } from '../inputs.js' */
-/** @import { PendingStep } from '../steps.js' */
+/** @import { Turns } from '../../workflows/inputs.js' */
+/** @import { PendingStep } from '../../workflows/steps.js' */
 import { log } from '../../host.js'
-import { cancelled, execution, finish } from '../execution.js'
-import { drop, held, holdBack, isAttended, keepBegunSeries, pending, series, throwHeld } from '../steps.js'
-import { addTimer, fireTimers, timers } from '../timers.js'
-import { noteRefused } from '../undone.js'
-import { errorOf, isOwnCancellation } from '../values.js'
+import { cancelled, execution, finish } from '../../workflows/execution.js'
+import {
+  drop,
+  held,
+  holdBack,
+  isAttended,
+  keepBegunSeries,
+  pending,
+  series,
+  throwHeld
+} from '../../workflows/steps.js'
+import { addTimer, fireTimers, timers } from '../../workflows/timers.js'
+import { noteRefused } from '../../workflows/undone.js'
+import { errorOf, isOwnCancellation } from '../../workflows/values.js'
 import {
   cleanupWait,
   isCleanupFailure,

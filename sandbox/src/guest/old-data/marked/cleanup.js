@@ -6,11 +6,11 @@
 //   scope    an outermost `catch` or `finally`, with all that it calls. `hasStep` says that it has begun a call or a request
 //   pause    its last `await` in front of a retry. Nothing is lost if a cancellation ends that early
 //   origins  says for each error whether cleanup has thrown it
-/** @import { Outcome } from '../formats.js' */
+/** @import { Outcome } from '../../workflows/formats.js' */
 /** @import { Frame, Scope } from './frames.js' */
 import { log } from '../../host.js'
-import { execution, now } from '../execution.js'
-import { coded, isOwnCancellation } from '../values.js'
+import { execution, now } from '../../workflows/execution.js'
+import { coded, isOwnCancellation } from '../../workflows/values.js'
 import { origins } from './frames.js'
 
 /**

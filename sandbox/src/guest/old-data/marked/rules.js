@@ -1,16 +1,16 @@
 // Races and cancellation of workflows as release 0.4.0 had them. The author declares nothing, so this folder infers what is cleanup, and what has lost a race.
-// This file connects the folder to the engine, which calls the hooks below (../policy.js).
+// This file connects the folder to the engine, which calls the hooks below (../../workflows/policy.js).
 // The folder is frozen: journals depend on every promise job here, and deployed workflows on every heuristic. Add no further ones.
 //
 //   cleanup  code that may still begin steps after a cancellation, such as a refund
-//   mark     a call that the bundler inserts into the workflow's code, to report what it does (packages/ordered/aso/src/workflows/marked/marks.ts)
+//   mark     a call that the bundler inserts into the workflow's code, to report what it does
 //   frame    one call of an async function or of a callback. It knows whether its code is cleanup, and passes that on to the frames that it creates (frames.js)
 //   link     the record of a promise: what it waits for, and how many wait for it (links.js)
 //   loser    a sleep or a `receive` that has lost a race. It is parked: it takes no signal and has no timer, until it is awaited again (losers.js)
 //   turn     one task, such as delivering an outcome, with all promise jobs that follow. So the function runs until it waits again
-/** @import { Policy } from '../policy.js' */
-import { execution, finish } from '../execution.js'
-import { inSeries, NativePromise } from '../steps.js'
+/** @import { Policy } from '../../workflows/policy.js' */
+import { execution, finish } from '../../workflows/execution.js'
+import { inSeries, NativePromise } from '../../workflows/steps.js'
 import { admitMarked, beginCancellation, continueCancellation } from './cancellation.js'
 import { noteOutcome } from './cleanup.js'
 import { current, endFrame, Frame, within } from './frames.js'

@@ -1,18 +1,18 @@
-// Races and cancellation for the runs of workflows that follow the rules of release 0.3.0 (policy.js). Their stored journals depend on the order and number
+// Races and cancellation for the runs of workflows that follow the rules of release 0.3.0 (../workflows/policy.js). Their stored journals depend on the order and number
 // of promise jobs here.
 //
-//   Turns    a generator of tasks. After each task, the function runs until it waits again (inputs.js)
+//   Turns    a generator of tasks. After each task, the function runs until it waits again (../workflows/inputs.js)
 //   waiters  how many await a sleep or a `receive`. With 0 it has lost a race, and is no longer "attended"
 //   told     of a function that has got the error RUN_CANCELLED. It may then begin calls and requests again, to clean up, but no waits
-/** @import { Cancel } from './formats.js' */
-/** @import { Turns } from './inputs.js' */
-/** @import { Policy } from './policy.js' */
-/** @import { PendingStep } from './steps.js' */
+/** @import { Cancel } from '../workflows/formats.js' */
+/** @import { Turns } from '../workflows/inputs.js' */
+/** @import { Policy } from '../workflows/policy.js' */
+/** @import { PendingStep } from '../workflows/steps.js' */
 import { rules } from '../host.js'
-import { cancelled, execution, finish } from './execution.js'
-import { conclude, isAttended, NativePromise, pending, then } from './steps.js'
-import { fireTimers } from './timers.js'
-import { noteAdmitted, refusalOf } from './undone.js'
+import { cancelled, execution, finish } from '../workflows/execution.js'
+import { conclude, isAttended, NativePromise, pending, then } from '../workflows/steps.js'
+import { fireTimers } from '../workflows/timers.js'
+import { noteAdmitted, refusalOf } from '../workflows/undone.js'
 
 /** The digests of the requests that the cancellation has ended. Nothing may repeat them. @type {Set<string>} */
 const interrupted = new Set()

@@ -6,10 +6,10 @@
 //   waiters    how many want its value. With 0 it has lost
 //   listeners  how many, lost or not, run code with effects when the value comes
 //   turn       one stretch of the function, until it waits again. `parkLosers` runs after each
-/** @import { PendingStep } from '../steps.js' */
-import { execution } from '../execution.js'
-import { drop, pending } from '../steps.js'
-import { startTimer } from '../waits.js'
+/** @import { PendingStep } from '../../workflows/steps.js' */
+import { execution } from '../../workflows/execution.js'
+import { drop, pending } from '../../workflows/steps.js'
+import { startTimer } from '../../workflows/waits.js'
 import { Link } from './links.js'
 
 const RECENT_LOSERS = 16

@@ -2,7 +2,7 @@
 // may begin steps. The methods whose comments begin with "Marks" are called by code that the bundler inserts.
 //
 // A frame is one call of an async function, or of a callback. The bundler makes each async function report to its frame: its awaits, its
-// `catch` and `finally` blocks, and its loops (packages/ordered/aso/src/workflows/marked/marks.ts). A frame is cleanup
+// `catch` and `finally` blocks, and its loops. A frame is cleanup
 //
 //   - while it is in such a block, or if it was called by cleanup;
 //   - once it has been told of the cancellation, by catching an error or by awaiting something that has caught one;
@@ -15,8 +15,8 @@
 //   new work  code that is not cleanup
 //   machine   a loop that chooses its steps by a variable, its state. It "turns" when a `catch` block sets that, as in `state = 'refund'`
 //   branch    the statements of a machine that depend on its state. They "compensate" if they count as cleanup
-import { cancelled, execution } from '../execution.js'
-import { resolved, then } from '../steps.js'
+import { cancelled, execution } from '../../workflows/execution.js'
+import { resolved, then } from '../../workflows/steps.js'
 import { Link, linked, linkOf } from './links.js'
 
 /** @typedef {{ wasRepeating: boolean, hadPassed: boolean }} Outer what a frame returns to after a loop or a branch */

@@ -11,8 +11,8 @@
 //   hasCode  code with effects runs when the link's source settles. `isPassive`: the link only hands a value on, and waits only while it is awaited
 //   suspend  sets a frame's `interrupt`, by which a cancellation can fail its wait. It is unset when the wait is over, so `once` tests it for "settled"
 import { rules } from '../../host.js'
-import { execution } from '../execution.js'
-import { then } from '../steps.js'
+import { execution } from '../../workflows/execution.js'
+import { then } from '../../workflows/steps.js'
 import { isCleanupFailure } from './cleanup.js'
 import { callInFrame, current, Frame, retry, TOLD, within } from './frames.js'
 import { linked, linkOf } from './links.js'
@@ -166,7 +166,7 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
 
 if (rules === 2) tracePromises()
 
-/** What the marks in a bundle call. Without this, they do nothing (packages/ordered/aso/src/workflows/marked/marks.ts). */
+/** What the marks in a bundle call. Without this, they do nothing. */
 export const marks =
   rules === 2
     ? {

@@ -2,8 +2,8 @@
 //
 // A bundle does not name its release. A version in it would give every class a new hash at each upgrade, and so run every `onUpgrade` again. So each fact
 // is read from a text that the compiler has written since that release, and has to keep writing (measuring/testing/test/released).
-// What a bundle declares, or a deploy chooses, is in bundle.ts and rules.ts.
-import { classNameOf, isWorkflow, requestedGroups } from './bundle.ts'
+// What a bundle declares is in ../bundle.ts and ../rules.ts.
+import { classNameOf, isWorkflow, requestedGroups } from '../bundle.ts'
 
 /** Each fact is computed when it is read, because it may take a search through megabytes. */
 export interface Meaning {
