@@ -1,6 +1,6 @@
 // Reads the source files of objects, and tells JavaScript from TypeScript.
 import { readFile } from 'node:fs/promises'
-import { decodeText } from '@halley/model'
+import { decodeText, decodeUtf8, NOT_UTF8 } from '@halley/model'
 import { SourceError } from './errors.ts'
 
 /** @throws SourceError */
@@ -8,9 +8,10 @@ export async function readSource(path: string): Promise<string> {
   const bytes = await readFile(path).catch((error: Error) => {
     throw new SourceError('FILE_UNREADABLE', `cannot read ${path}: ${error.message}`, undefined, error)
   })
-  const text = decodeText(bytes)
+  // An installed package may have a NUL in a string.
+  const text = packageOf(path) === undefined ? decodeText(bytes) : decodeUtf8(bytes)
   if (text !== undefined) return text
-  throw new SourceError('CODE_INVALID', `${path} is not text in UTF-8 or UTF-16; save it as UTF-8`)
+  throw new SourceError('CODE_INVALID', `${path} ${NOT_UTF8}`)
 }
 
 export function isTypeScript(path: string): boolean {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -38,16 +38,20 @@ it('the file extension identifies TypeScript, in any letter case', () => {
     assert.doesNotMatch(scriptOf(TYPED, name), /interface/)
 })
 
-it('a file is read in the encoding that it marks, and bytes that are no text are refused', async (t) => {
+it('a file is UTF-8, and only one of an installed package may have a NUL', async (t) => {
   const folder = temporaryFolder(t)
   const file = join(folder, 'a.aso.js')
   const code = "export default { name: 'café' }"
-  for (const bytes of [Buffer.from(`\ufeff${code}`), Buffer.from(`\ufeff${code}`, 'utf16le')]) {
+  await writeFile(file, `\ufeff${code}`)
+  assert.equal(await readObject(file), code)
+  for (const bytes of [Buffer.from(code, 'latin1'), Buffer.from('export default {}', 'utf16le')]) {
     await writeFile(file, bytes)
-    assert.equal(await readObject(file), code)
+    await assert.rejects(readObject(file), { code: 'CODE_INVALID', message: /save it as UTF-8/ })
   }
-  await writeFile(file, code, 'latin1')
-  await assert.rejects(readObject(file), { code: 'CODE_INVALID', message: /save it as UTF-8/ })
+  await mkdir(join(folder, 'node_modules/nul'), { recursive: true })
+  await writeFile(join(folder, 'node_modules/nul/index.js'), "export default 'a\0b'")
+  await writeFile(file, "import name from 'nul'\nexport default { name }")
+  assert.match(await readObject(file), /a\\0b/)
 })
 
 const BROKEN: readonly (readonly [text: string, line: number, column: number, says: RegExp])[] = [

@@ -82,7 +82,7 @@ test('a project is deployed as one, without what has not changed', async (t) => 
   const { node, gateway, save, deploy, versions } = await project(t)
   assert.match((await deploy()).err, /no file in \S+ has "export default class"/)
   await save('account.ts', account())
-  await save('bank.ts', Buffer.from(`\ufeff${account().replaceAll('\n', '\r\n')}`, 'utf16le'))
+  await save('bank.ts', `\ufeff${account().replaceAll('\n', '\r\n')}`)
   await save('page.ts', 'document.title = "bank"')
   await save('vite.config.ts', 'export default async function config() { return {} }')
   await save('account.test.ts', account())

@@ -117,7 +117,7 @@ test('runs are started, followed and operated', async (t) => {
     assert.match((await halley('inspect', 'approve/bad', '--ordered')).out, /halley run show approve bad/)
 
     const saved = join(folder, 'bad.json')
-    await writeFile(saved, `\ufeff${(await run('journal', 'bad')).out}\r\n`, 'utf16le')
+    await writeFile(saved, `\ufeff${(await run('journal', 'bad')).out}\r\n`)
     const replay = async (id: string, changes: object, ...more: string[]) => {
       await writeFile(file, approveText(changes))
       return run('replay', id, file, ...more)

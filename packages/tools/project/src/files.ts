@@ -6,7 +6,7 @@ import { existsSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type CliError, invalidInput, readText } from '@halley/cli-kit'
-import { isPlainObject } from '@halley/model'
+import { decodeText, isPlainObject, NOT_UTF8 } from '@halley/model'
 
 export interface Project {
   /** The project's folder, which holds the web page. */
@@ -101,16 +101,23 @@ function settingsIn(text: string, invalid: (why: string) => CliError): Record<st
   throw invalid('has to have an object as "halley", such as {"deploy": ["src/server"]}')
 }
 
-/** A file's text, or undefined if there is no such file. A file in an unknown encoding is read as Latin-1, so that its deploy can report the encoding. */
+/** A file's text, or undefined if there is no such file. @throws CliError FILE_INVALID */
 export async function textOf(file: string): Promise<string | undefined> {
   try {
-    return await readText(file).catch(() => readFile(file, 'latin1'))
+    return checkedText(await readFile(file), file)
   } catch (error) {
     // An editor may be replacing the file. The next scan then finds it.
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'EISDIR') return undefined
     throw error
   }
+}
+
+/** @throws CliError FILE_INVALID */
+export function checkedText(bytes: Uint8Array, file: string): string {
+  const text = decodeText(bytes)
+  if (text === undefined) throw invalidInput(file, NOT_UTF8)
+  return text
 }
 
 /** A file that cannot be read counts too, so that its deploy says why. */

@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Classes } from 'halley'
+import { layOut } from '../src/deploy/page-layout.ts'
 import { keepDeployed } from '../src/dev/classes.ts'
 
-test('a class that was saved as Latin-1 is reported instead of being skipped', async (t) => {
+test('a class or a _headers file in another encoding is reported instead of being skipped', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'halley-test-'))
   t.after(() => rm(folder, { recursive: true }))
-  await writeFile(join(folder, 'menu.ts'), 'export default class Menu { name = "café" }', 'latin1')
-  await writeFile(join(folder, 'page.js'), 'document.title = "café"', 'latin1')
+  await writeFile(join(folder, 'menu.ts'), 'export default class Menu { name = "tea" }', 'utf16le')
+  await writeFile(join(folder, 'page.js'), 'document.title = "café"')
   await mkdir(join(folder, 'chart.js'))
   await symlink('nowhere', join(folder, 'gone.ts'))
 
@@ -24,5 +25,10 @@ test('a class that was saved as Latin-1 is reported instead of being skipped', a
   await deployed.stop()
 
   assert.equal(errors.length, 1, errors.join('\n'))
-  assert.match(errors.join(), /menu\.ts is neither UTF-8 nor UTF-16/)
+  assert.match(errors.join(), /menu\.ts is not UTF-8; save it as UTF-8/)
+  const page = new Map([
+    ['index.html', Buffer.from('')],
+    ['_headers', Buffer.from('/*\n  X-Frame-Options: DENY', 'utf16le')]
+  ])
+  assert.throws(() => layOut(page, undefined, []), /_headers is not UTF-8/)
 })

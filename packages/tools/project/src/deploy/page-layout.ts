@@ -2,7 +2,7 @@
 // file.
 
 import { HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/class-model'
-import { decodeText } from '@halley/model'
+import { checkedText } from '../files.ts'
 import { baseOf, missingLinks } from '../page-base.ts'
 
 /** The bytes of each file, by its path. */
@@ -28,14 +28,14 @@ export function layOut(
   hashed: readonly string[]
 ): { contents: Contents; notes: string[] } {
   const files = new Map(built)
-  const rules = new HeaderRules(decodeLoosely(files.get(HEADERS_FILE)))
+  const rules = new HeaderRules(checkedText(files.get(HEADERS_FILE) ?? Buffer.alloc(0), HEADERS_FILE))
   files.delete(HEADERS_FILE)
   // A build without prerendered pages may have only 200.html, the fallback for all its routes.
   const index = (files.get('index.html') ?? files.get('200.html')) as Buffer
   files.set('index.html', index)
 
   const has = (path: string): boolean => files.has(path)
-  const base = chosenBase ?? baseOf(decodeLoosely(index), has)
+  const base = chosenBase ?? baseOf(index.toString(), has)
   const contents = new Map(Array.from(files, ([path, bytes]) => [base + path, bytes]))
 
   const settings: PageSettings = {
@@ -49,7 +49,7 @@ export function layOut(
   if (Object.values(settings).some(({ length }) => length > 0))
     contents.set(PAGE_SETTINGS_FILE, Buffer.from(JSON.stringify(settings)))
 
-  const missing = missingLinks(decodeLoosely(index), base, has)
+  const missing = missingLinks(index.toString(), base, has)
   const uncached = [...files.keys()].find(
     (path) =>
       hashed.length === 0 && LOOKS_HASHED.test(path) && !('cache-control' in rules.headersFor([path], base))
@@ -67,9 +67,4 @@ export function layOut(
     ...rules.problems
   ].filter((note) => note !== false)
   return { contents, notes }
-}
-
-/** Links and headers are ASCII, so a file in an unknown encoding is no reason to refuse a page. */
-export function decodeLoosely(bytes: Buffer = Buffer.alloc(0)): string {
-  return decodeText(bytes) ?? bytes.toString('latin1')
 }

@@ -19,7 +19,6 @@ import { CliError, readText } from '@halley/cli-kit'
 import { mediaTypeOf } from '@halley/gateway'
 import { type BuildFailure, build } from 'esbuild'
 import { WebSocketServer } from 'ws'
-import { decodeLoosely } from '../deploy/page-layout.ts'
 import type { Settings } from '../files.ts'
 import { baseOf } from '../page-base.ts'
 import { Saves } from '../trial/saved-code.ts'
@@ -261,7 +260,7 @@ function isFile(path: string): boolean {
 
 /** Empty if there is no such file. */
 async function textOf(path: string): Promise<string> {
-  return isFile(path) ? decodeLoosely(await readFile(path)) : ''
+  return isFile(path) ? readText(path) : ''
 }
 
 function refusal(status: number, text: string): Content {
