@@ -2,7 +2,7 @@
 import type { TrackerPolicy } from 'halley-dht/object'
 
 export default {
-  perClient: { sample: 30, dualStack: true },
+  perClient: { sample: 30 },
   onGet({ payload: { client, peers } }) {
     return client.seed ? peers.filter((peer) => !peer.seed) : peers
   }

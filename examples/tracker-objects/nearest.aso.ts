@@ -11,7 +11,8 @@ export default {
     const own = client.rttMs
     if (own === undefined) return peers
     const distance = ({ rttMs = UNKNOWN_MS }: TrackerPeer) => Math.abs(rttMs - own)
-    const nearest = peers.toSorted((a, b) => distance(a) - distance(b)).slice(0, 20)
+    const reachable = peers.filter(({ ip }) => ip.includes(':') === client.ip.includes(':'))
+    const nearest = reachable.sort((a, b) => distance(a) - distance(b)).slice(0, 20)
     // Two random peers keep the swarm connected.
     return [...nearest, ...peers.slice(0, 2)]
   }

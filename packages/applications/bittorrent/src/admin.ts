@@ -6,6 +6,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
 import { HalleyError } from 'halley'
+import { combinesVersions } from './choice/both-versions.ts'
 import { checkTrackerCode } from './choice/tracker-object.ts'
 import { BittorrentError, invalid } from './errors.ts'
 import type { Feed, FeedPage } from './feed/feed.ts'
@@ -29,8 +30,6 @@ export interface AdminParts {
   readonly feed: Feed
   /** Milliseconds since 1970. */
   now(): number
-  /** Whether all nodes run 0.7.0 or later. */
-  isUpgraded(): boolean
   /** Resolves when the swarms and peers that the policy refuses are gone. */
   enforced(): Promise<void>
   /** Removes all peers of a swarm (the peers of one torrent) from the Halley objects that hold it (swarm/keeper.ts). */
@@ -119,8 +118,12 @@ export class TrackerAdmin {
   async deploy(code: unknown): Promise<Pick<Overview, 'object'>> {
     if (typeof code !== 'string' || Buffer.byteLength(code) > CODE_BYTES)
       throw invalid(`"code" has to be JavaScript of at most ${CODE_BYTES / 1_024} KiB`)
-    const { policy, now, isUpgraded } = this.#parts
-    await policy.set({ object: await checkTrackerCode(code, now, true, !isUpgraded()) })
+    const { policy, now } = this.#parts
+    const checked = await checkTrackerCode(code, now, true)
+    // Gateways of the previous release need these two fields to treat the object as this one does.
+    const dualStack = !checked.keepsPeers || (await combinesVersions(checked, now()))
+    const object = { ...checked, strict: true, dualStack }
+    await policy.set({ object })
     return this.#deployed()
   }
 

@@ -1,6 +1,6 @@
 // The counters and gauges of the BitTorrent gateway, each with its description. The site's page of metrics and `/metrics` show them.
 import { steadyMs } from '@halley/clock'
-import { Counts, getOrInsert } from '@halley/model'
+import { Counts } from '@halley/model'
 
 const BITTORRENT_COUNTS = {
   // The Mainline node (mainline/node.ts).
@@ -94,7 +94,7 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     super(BITTORRENT_COUNTS)
     this.#onFault = throttled(onFault, now)
     const kinds = new Map<string, (warning: string) => void>()
-    this.#warn = (kind, warning) => getOrInsert(kinds, kind, () => throttled(onNotice, now))(warning)
+    this.#warn = (kind, warning) => kinds.getOrInsertComputed(kind, () => throttled(onNotice, now))(warning)
   }
 
   /** Warns that requests are refused by a rate limit. @param what such as "announcements by the DHT" @param flag raises the limit of an address */

@@ -2,7 +2,7 @@
 //
 // A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own rate. It can do so only while the common
 // bucket is more than half full, which leaves the other half to the others.
-import { getOrInsert, LruMap, type Rate, TokenBucket } from '@halley/model'
+import { LruMap, type Rate, TokenBucket } from '@halley/model'
 import { holderOf, isLocal } from './addresses.ts'
 import { MAX_ADDRESSES } from './mainline/limits.ts'
 
@@ -43,7 +43,7 @@ export class RateLimit {
    * @returns undefined if it is allowed, otherwise whose limit is reached
    */
   take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {
-    const own = getOrInsert(this.#addresses, holderOf(ip), () => new TokenBucket(this.#address, now))
+    const own = this.#addresses.getOrInsertComputed(holderOf(ip), () => new TokenBucket(this.#address, now))
     const common = this.#all.refill(now)
     if (own.refill(now) < 1) {
       if (!isLocal(ip) || common - 1 < this.#reserve) return 'address'

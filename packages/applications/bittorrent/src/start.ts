@@ -10,7 +10,7 @@
 import { readFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { every, guarded, type LoadMeter, steadyMs, wallMs } from '@halley/clock'
-import { defined, LEVELS } from '@halley/model'
+import { defined } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { TrackerAdmin } from './admin.ts'
 import { checkTrackerCode } from './choice/tracker-object.ts'
@@ -22,6 +22,7 @@ import { HalleyItems } from './items/halley-items.ts'
 import { Ledger } from './ledger/ledger.ts'
 import { GatewayLoad } from './load/gateway-load.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
+import { copyEarlierSwarms } from './old-data/earlier-swarms.ts'
 import { type Relay, startRelay } from './pkarr/relay.ts'
 import { Enforcement, endedKeysPass } from './policy/enforcement.ts'
 import { Policy } from './policy/policy.ts'
@@ -29,7 +30,6 @@ import { RecentKeys } from './policy/recent-keys.ts'
 import type { RateOptions } from './rates.ts'
 import { Stores } from './stores.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
-import { copyEarlierSwarms } from './table/earlier-swarms.ts'
 import { SwarmTable } from './table/swarm-table.ts'
 import { Traffic } from './table/traffic.ts'
 import { startTracker, type Tracker } from './tracker/start.ts'
@@ -142,7 +142,6 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         .finally(() => {
           publishing = undefined
         })
-    return publishing
   }
   const timers = [stopClock, every(PUBLISH_MS, publish), every(EXPIRED_KEYS_MS, () => keyEnforcement.begin())]
   const stopping = new AbortController()
@@ -158,10 +157,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
       keyEnforcement.stop()
     ])
     for (const stopTimer of timers) stopTimer()
-    // Publishes the feed a last time. Its entries are durable anyway, but an older Halley that takes over this gateway's log would drop them.
-    const published = Promise.resolve(publishing).then(publish)
-    await Promise.race([published, setTimeout(LAST_PUBLISH_MS, undefined, { ref: false })])
-    if (feed.hasUnpublished) onNotice(UNPUBLISHED)
+    // The feed's entries are durable in the ledger, so a stop need not outwait an outage.
+    await Promise.race([publishing, setTimeout(PUBLISHING_MS, undefined, { ref: false })])
     await Promise.all([ledger.stop(), stores.stop()])
   }
   try {
@@ -218,7 +215,6 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
     mainline: mainline?.addresses ?? [],
     admin: new TrackerAdmin({
       ...{ policy, ledger, table, traffic, feed, now },
-      isUpgraded: () => node.status().programs.readByAll >= LEVELS.release07,
       enforced: () => enforcement.done().then(() => keyEnforcement.done()),
       endObjects: (infoHash) => Promise.all(stores.keepers.map((keeper) => keeper.end(infoHash)))
     }),
@@ -250,14 +246,12 @@ function networkClock(node: HalleyNode): { now(): number; stop(): void } {
   return { now: () => Math.round(wallMs() - aheadMs), stop }
 }
 
-const UNPUBLISHED =
-  'some entries are not in the trackers’ feed yet. They are kept, but a version before 0.3.0 would drop them: read the feed once before you downgrade this gateway'
-
 const CLOCK_MS = 5_000
-/** The interval at which new entries are added to the feed if nobody reads it, and how long a stop waits for that. */
+/** The interval at which new entries are added to the feed if nobody reads it. */
 const PUBLISH_MS = 10_000
-const LAST_PUBLISH_MS = 3_000
+/** How long a stop waits for entries that are being added to the feed. */
+const PUBLISHING_MS = 3_000
 /** The interval at which the peers of expired keys are removed. */
 const EXPIRED_KEYS_MS = 30_000
-/** How long a start waits while the swarms of an older Halley are copied. The rest is copied while clients are served. */
+/** How long a first start waits for `copyEarlierSwarms`, which then continues while clients are served. */
 const COPYING_MS = 3_000

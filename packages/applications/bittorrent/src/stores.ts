@@ -9,6 +9,7 @@ import { steadyMs } from '@halley/clock'
 import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { PEERS_PER_ADDRESS } from './address-limit.ts'
+import { combinesVersions } from './choice/both-versions.ts'
 import { chosenSwarms } from './choice/chooser.ts'
 import { guardedDht } from './choice/guarded-dht.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
@@ -19,7 +20,7 @@ import { BittorrentError } from './errors.ts'
 import type { Load } from './load/backlog.ts'
 import type { Policy } from './policy/policy.ts'
 import { SwarmKeeper } from './swarm/keeper.ts'
-import { shortcutsOf } from './swarm/shortcuts.ts'
+import { checksumsOf } from './swarm/shortcuts.ts'
 import { upgrading } from './swarm/upgrading.ts'
 import { WriteBehind } from './swarm/write-behind.ts'
 import type { Swarms, TrackerSwarms } from './swarms.ts'
@@ -53,6 +54,7 @@ interface Arrangement {
   readonly joined: Swarms
   readonly keepers: readonly SwarmKeeper[]
   readonly chooser?: ObjectChooser
+  readonly combines?: Promise<boolean>
 }
 
 /** Peers of the DHT's objects whose round-trip times are remembered: about 150 bytes each. */
@@ -109,9 +111,9 @@ export class Stores {
   }
 
   #retire(): void {
-    const { keepers = [], chooser } = this.#arrangement ?? {}
+    const { keepers = [], chooser, combines } = this.#arrangement ?? {}
     const settled = [...keepers, chooser].map((part) => part?.settle())
-    this.#retiring = Promise.all([this.#retiring, ...settled]).catch(this.#parts.counts.fault)
+    this.#retiring = Promise.all([this.#retiring, combines, ...settled]).catch(this.#parts.counts.fault)
   }
 
   #arrange(object: TrackerCode | undefined): Arrangement {
@@ -122,21 +124,21 @@ export class Stores {
       now: this.#parts.now,
       onFailure: this.#reporter('failed'),
       onLog: this.#reporter('logged'),
-      onReset: this.#reporter('has lost a state that outgrew its limits')
+      onReset: this.#reporter('has lost a state that outgrew its limits'),
+      onLockout: this.#reporter('keeps a swarm empty')
     })
     return { ...this.#builtIn(chooser), chooser }
   }
 
   #builtIn(chooser: ObjectChooser | undefined): Arrangement {
     const { node, code, counts, load, table, dhtTable, trackerProximity, onNotice } = this.#parts
-    const { checksumOf, mayDefer } = shortcutsOf(node)
     const keeper = new SwarmKeeper(node, {
       code,
       counts,
       load,
       peersPerAddress: PEERS_PER_ADDRESS,
       cachesAll: chooser !== undefined,
-      checksumOf
+      checksumOf: checksumsOf(node)
     })
     const report = throttled((why: string) =>
       onNotice(`a deferred announcement has not reached its object: ${why}`)
@@ -146,16 +148,12 @@ export class Stores {
     const writeBehind = new WriteBehind({
       keeper,
       table: dhtTable,
-      mayDefer,
       now: steadyMs,
       onFailure
     })
     const unguarded = trackerProximity ? nearSwarms(table, load) : table
-    const chosen = (store: Swarms, times?: LruMap<string, number>) => {
-      if (chooser === undefined) return store
-      const swarms = chosenSwarms(store, chooser, times)
-      return chooser.strict ? guardedDht(swarms, chooser) : swarms
-    }
+    const chosen = (store: Swarms, times?: LruMap<string, number>) =>
+      chooser === undefined ? store : guardedDht(chosenSwarms(store, chooser, times), chooser)
     return {
       trackers: chooser === undefined ? unguarded : guardedSwarms(table, chooser),
       dht: chosen(writeBehind, this.#times),
@@ -165,7 +163,7 @@ export class Stores {
   }
 
   #inObjects(object: TrackerCode): Arrangement {
-    const { node, code, given, counts, load } = this.#parts
+    const { node, given, counts, load, now } = this.#parts
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
       // REFUSED is the object's own decision.
@@ -177,9 +175,13 @@ export class Stores {
     const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    // swarm.aso.js limits nothing, and cannot declare that: its text has to stay as networks have stored it.
-    const isDualStack = object.dualStack === true || object.code === code
-    return { trackers: new ObjectSwarms(joined, isDualStack), dht, joined, keepers: [dht, joined] }
+    const combines = combinesVersions(object, now(), this.#reporter('assumes one IP version')).catch(
+      (error) => {
+        counts.fault(error)
+        return false
+      }
+    )
+    return { trackers: new ObjectSwarms(joined, combines), dht, joined, keepers: [dht, joined], combines }
   }
 
   #reporter(verb: string): (line: string) => void {

@@ -143,23 +143,15 @@ test('a gateway', async (t) => {
     }
   })
 
-  await t.test('lets "three at a time" count the whole swarm, if the object asks for it', async () => {
-    await assert.rejects(admin.deploy(policy("{ dualStack: 'yes' }", THREE)), /dualStack has to be true/)
-    await assert.rejects(
-      admin.deploy(policy('{ dualstack: true }', THREE)),
-      /dualStack, but it has 'dualstack'/
-    )
-    for (const [perClient, admitted] of [
-      ['true', 6],
-      ['{ dualStack: true }', 3]
-    ] as const) {
+  await t.test('lets "three at a time" count the whole swarm', async () => {
+    for (const perClient of ['true', '{ strict: true, dualStack: true }']) {
       await admin.deploy(policy(perClient, THREE))
-      assert.equal((await gateway.scrape(await swarmOf(10, 10))).incomplete, admitted)
+      assert.equal((await gateway.scrape(await swarmOf(10, 10))).incomplete, 3)
     }
   })
 
-  await t.test('shows such an object a client with two addresses once', async () => {
-    await admin.deploy(policy('{ dualStack: true }', THREE))
+  await t.test('shows an object a client with two addresses once', async () => {
+    await admin.deploy(policy('true', THREE))
     const hash = randomBytes(20)
     const failures = []
     for (const client of range(4))
@@ -169,23 +161,21 @@ test('a gateway', async (t) => {
   })
 
   await t.test(
-    'sends what such an object offers by HTTP, and by UDP the part that the answer can hold',
+    'sends what an object offers by HTTP, and by UDP the part that the answer can hold',
     async () => {
       const sixFirst = 'peers.sort((a, b) => a.sharedBits - b.sharedBits)'
-      await admin.deploy(policy('{ sample: 2, dualStack: true }', sixFirst))
+      await admin.deploy(policy('{ sample: 2 }', sixFirst))
       const hash = await swarmOf(5, 5)
       assert.deepEqual(split(await announce(hash, v4(99), 0)), [2, 2])
       assert.deepEqual(split(await announce(hash, v4(99), 0, '&numwant=3')), [1, 2])
-      await admin.deploy(policy('{ dualStack: true }', 'peers.sort((a, b) => b.ip.localeCompare(a.ip))'))
+      await admin.deploy(policy('true', 'peers.sort((a, b) => b.ip.localeCompare(a.ip))'))
       await using udp = new UdpClient(gateway.tracker)
       assert.equal((await udp.announce(await udp.connect(), hash, 0, { max: 3 })).rest.length, 12 + 3 * 6)
     }
   )
 
-  await t.test('shows such an object both versions of a swarm of the DHT', six, async (t) => {
-    await admin.deploy(
-      policy('{ dualStack: true }', "[...peers, { ip: '192.0.2.9', port: 100 + peers.length }]")
-    )
+  await t.test('shows an object both versions of a swarm of the DHT', six, async (t) => {
+    await admin.deploy(policy('true', "[...peers, { ip: '192.0.2.9', port: 100 + peers.length }]"))
     await using both = await proxiedGateway(node, { mainline: ['127.0.0.1:0', '[::1]:0'] })
     const client = await rawClient(both.mainlines[1]!)
     t.after(() => client.close())
@@ -193,18 +183,16 @@ test('a gateway', async (t) => {
     const { token } = (await client.ask('get_peers', { info_hash })).r
     await client.ask('announce_peer', { info_hash, port: 1, token })
     await eventually(async () => assert.deepEqual(await both.ways[0].ask(info_hash), [101]))
-    await both.admin.deploy(policy('true', "[{ ip: '192.0.2.9', port: 100 + peers.length }]"))
-    assert.deepEqual(await both.ways[0].ask(info_hash), [100], 'another object sees one')
   })
 
   await t.test(
-    'offers both versions from swarm.aso.js, and from other objects that keep their peers if they ask for it',
+    'offers both versions from an object that keeps its peers, unless it runs for each client',
     async () => {
       for (const [source, expected] of [
         [code, [2, 3]],
         [code.replace('export default {', 'export default { dualStack: true,'), [2, 3]],
-        [code.replace('export default {', 'export default { own: true,'), [0, 3]],
-        [code.replace('export default {', 'export default { perClient: true, dualStack: true,'), [0, 3]]
+        [code.replace('export default {', 'export default { own: true,'), [2, 3]],
+        [code.replace('export default {', 'export default { perClient: true,'), [0, 3]]
       ] as const) {
         await admin.deploy(source)
         const hash = await swarmOf(2, 3)
@@ -222,6 +210,26 @@ test('a gateway', async (t) => {
       await eventually(async () => assert.deepEqual(await askAs(1), [1, 3]))
     }
   )
+
+  await t.test('offers nothing of the other version from an object that assumes IPv4', async () => {
+    const keeping = (addresses: string) => `export default { all: [],
+      onPut() { this.onUpdate(this) },
+      onUpdate({ news }) { for (let at = 0; at < news.peers.length; at += 16) this.all.push(...news.peers.slice(at, at + 6)) },
+      onGet() { return { seeds: new Uint8Array(), leechers: new Uint8Array(${addresses}) } } }`
+    // With three peers of IPv6, both objects return a multiple of 18 bytes.
+    for (const [addresses, expected] of [
+      ['this.all', [2, 0]],
+      ['[1, 2, 3].flatMap((host) => [192, 0, 2, host, 0, 1])', [3, 0]]
+    ] as const) {
+      await admin.deploy(keeping(addresses))
+      const hash = await swarmOf(2, 3)
+      await eventually(async () =>
+        assert.equal(split(await announce(hash, v4(99), 0, as(99)))[0], expected[0])
+      )
+      assert.deepEqual(split(await announce(hash, v4(99), 0, as(99))), expected)
+      assert.match(gateway.notices.splice(0).join(), /assumes one IP version.*this\.bytes/)
+    }
+  })
 
   await t.test('varies its intervals by up to a tenth, but only if the operator says so', async (t) => {
     await admin.removeObject()
@@ -256,17 +264,14 @@ test('a gateway', async (t) => {
 
 test('during an outage, peers of the other version are worth an answer', async () => {
   const outage = new BittorrentError('SWARM_UNREACHABLE', 'no quorum')
-  const swarms = new ObjectSwarms(
-    {
-      announce: () => Promise.reject(outage),
-      peers: (_hash, _client, { family }) => (family === 4 ? [{ ip: v4(1), port: 1, seed: true }] : []),
-      allPeers: async () => [],
-      sample: () => [],
-      counts: () => ({ seeds: 0, leechers: 0, completed: 0 }),
-      scrape: () => Promise.reject(outage)
-    },
-    true
-  )
+  const swarms = new ObjectSwarms({
+    announce: () => Promise.reject(outage),
+    peers: (_hash, _client, { family }) => (family === 4 ? [{ ip: v4(1), port: 1, seed: true }] : []),
+    allPeers: async () => [],
+    sample: () => [],
+    counts: () => ({ seeds: 0, leechers: 0, completed: 0 }),
+    scrape: () => Promise.reject(outage)
+  })
   const core = new TrackerCore({ swarms, acceptsLocal: () => true, now: () => 0 })
   const offer = await core.announce({ ip: v6(1), port: 1 }, { infoHash: randomBytes(20), protocol: 'http' })
   assert.deepEqual([offer.otherPeers?.length, offer.interval], [6, 60])

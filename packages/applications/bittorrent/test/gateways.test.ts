@@ -373,7 +373,7 @@ test('a gateway that cannot publish to the feed says why, and loses no entry', a
     get: (target, name) => (name === 'ordered' ? ordered : Reflect.get(target, name))
   })
   const notices: string[] = []
-  // A listener that throws must not interrupt the stop. Its error is printed.
+  // A listener that throws must not interrupt the gateway. Its error is printed.
   t.mock.method(console, 'error', (_: string, error: Error) => notices.push(error.message))
   const first = await startBittorrent(cutOff, {
     tracker: '127.0.0.1:0',
@@ -383,11 +383,11 @@ test('a gateway that cannot publish to the feed says why, and loses no entry', a
     await first.admin.addKey({ key: 'ida' })
     for (const more of ['&uploaded=0&downloaded=0&event=started', '&uploaded=77&downloaded=0'])
       await httpGet(first.tracker!, `/ida${announcePath(hashOf(10), 7001, more)}`)
+    await until(() => notices.length > 0, 'the attempt to publish')
   } finally {
     await first.stop()
   }
   assert.match(notices[0] as string, /wait to be added to the trackers’ feed: the group has no leader$/)
-  assert.match(notices[1] as string, /read the feed once before you downgrade/)
   const second = await start(node)
   const { entries } = await second.admin.readFeed({ limit: 10 }).finally(second.stop)
   assert.equal(

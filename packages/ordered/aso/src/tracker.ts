@@ -22,20 +22,16 @@ export type TrackerObject<Own extends object = object> = Own & {
  */
 export type TrackerPolicy<Own extends object = object> = Own &
   Pick<TrackerObject, 'probe'> & {
-    /**
-     * Makes `onGet` run for each client. `sample` is the most peers that it gets, from 0 to 1,000, which is the default. With `strict`, a refusal
-     * also keeps out clients of the DHT, and clients that want no peers. With `dualStack`, it gets up to `sample` peers of each IP version,
-     * and can offer both by HTTP.
-     */
+    /** Makes `onGet` run for each client. */
     readonly perClient:
       | true
       | {
-          /** The most peers that `onGet` gets, from 0 to 1,000. Default: 1,000. */
+          /** The most peers of each IP version that `onGet` gets, from 0 to 1,000. Default: 1,000. */
           readonly sample?: number
-          /** Makes a refusal also keep out clients of the DHT, and clients that want no peers. Default: false. */
-          readonly strict?: boolean
-          /** Gives `onGet` up to `sample` peers of each IP version, so that it can offer both by HTTP. Default: false. */
-          readonly dualStack?: boolean
+          /** @deprecated Has no effect: a refusal always keeps a client out of the swarm. */
+          readonly strict?: true
+          /** @deprecated Has no effect: `onGet` always gets the peers of both IP versions. */
+          readonly dualStack?: true
         }
     /** Decides what the client is told. */
     onGet(caller: {
@@ -66,7 +62,10 @@ export interface TrackerRequest {
   readonly infoHash: string
   /** The client that asks. */
   readonly client: TrackerClient
-  /** Up to 1,000 other peers, or the declared sample, of the client's IP version, in random order. With `dualStack`, as many of the other version too. */
+  /**
+   * Up to 1,000 other peers of each IP version, or the declared sample, in random order. Those of the client's
+   * version come first, unless it asks by HTTP over IPv6.
+   */
   readonly peers: TrackerPeer[]
 }
 

@@ -12,8 +12,6 @@ export type Choice = SwarmPeer[] & Pick<Offer, 'interval'>
 export interface Chooser extends Pick<Swarms, 'timing'> {
   /** The most candidates of one IP version. Default: CANDIDATES. */
   readonly sample?: number | undefined
-  /** Whether the candidates include those of the other IP version. Default: false. */
-  readonly dualStack?: boolean
   choose(infoHash: Uint8Array, client: TrackerClient, candidates: SwarmPeer[]): Choice | Promise<Choice>
 }
 
@@ -21,12 +19,15 @@ export interface Chooser extends Pick<Swarms, 'timing'> {
 export const CANDIDATES = 1_000
 
 type ChosenSwarms = Omit<Swarms, 'peers'> & {
-  peers(...request: Parameters<Swarms['peers']>): Choice | Promise<Choice>
+  peers(...request: Parameters<Swarms['peers']>): Promise<Choice>
 }
 
-/** @param times keeps the peers' round-trip times, for a store that does not */
+/**
+ * Gives the chooser candidates of both IP versions.
+ * @param times keeps the peers' round-trip times, for a store that does not
+ */
 export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<string, number>): ChosenSwarms {
-  const { timing, sample, dualStack } = chooser
+  const { timing, sample } = chooser
   const timed = (peer: SwarmPeer): SwarmPeer => {
     const rttMs = times?.peek(showEndpoint(peer))
     return rttMs === undefined ? peer : { ...peer, rttMs }
@@ -41,18 +42,12 @@ export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<str
     },
     allPeers: store.allPeers.bind(store),
     sample: store.sample.bind(store),
-    peers(infoHash, requester, want) {
+    async peers(infoHash, requester, want) {
       if (want.max === 0) return []
-      const choose = (own: readonly SwarmPeer[], other: readonly SwarmPeer[] = []) => {
-        const candidates = [own, other].flatMap((peers) => candidatesOf(requester, peers, sample)).map(timed)
-        return chooser.choose(infoHash, clientOf(requester, want, own), candidates)
-      }
-      const found = drawFrom(store, infoHash, requester, want, sample)
-      if (dualStack) {
-        const drawOther = async () => drawFrom(store, infoHash, requester, ofOtherFamily(want), sample)
-        return Promise.all([found, drawOther()]).then((both) => choose(...both))
-      }
-      return found instanceof Promise ? found.then(choose) : choose(found)
+      const draw = async (query: PeerQuery) => drawFrom(store, infoHash, requester, query, sample)
+      const [own, other] = await Promise.all([draw(want), draw(ofOtherFamily(want))])
+      const candidates = [own, other].flatMap((peers) => candidatesOf(requester, peers, sample)).map(timed)
+      return chooser.choose(infoHash, clientOf(requester, want, own), candidates)
     }
   }
 }
@@ -67,7 +62,7 @@ export function drawFrom<Found>(
   infoHash: Uint8Array,
   { ip }: Endpoint,
   { family, seedsFirst }: PeerQuery,
-  sample: number | undefined
+  sample?: number
 ): Found {
   // No peer has port 0, so the client's own record is included, and a sample needs room for it. A sample is drawn as an answer would be,
   // or a seed's would be half seeds.
@@ -87,11 +82,7 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
-export function candidatesOf(
-  client: Endpoint,
-  peers: readonly SwarmPeer[],
-  sample: number | undefined
-): SwarmPeer[] {
+export function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[], sample?: number): SwarmPeer[] {
   return withoutSpares(peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port)).slice(
     0,
     sample

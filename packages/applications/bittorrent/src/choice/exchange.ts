@@ -13,7 +13,10 @@ import type { Choice } from './chooser.ts'
 /** With this many characters, a reason fits into a UDP packet, and into the status line of a client. */
 const REASON_LENGTH = 200
 
-/** The candidates as the object sees them, shuffled. */
+/**
+ * The candidates as the object sees them, shuffled. Those that the client probably cannot reach come last, so
+ * that they do not crowd out the others if the object takes the first few.
+ */
 export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]): TrackerPeer[] {
   const own = ipBytes(client.ip)
   const other = new Uint8Array(own.length)
@@ -29,20 +32,18 @@ export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]
     peers.push(peers[at]!)
     peers[at] = rttMs === undefined ? { ip, port, seed, sharedBits } : { ip, port, seed, sharedBits, rttMs }
   }
-  return peers
+  // A client that asks by IPv6 probably has IPv4 too (../dual-stack.ts).
+  if (client.protocol === 'http' && familyOf(client.ip) === 6) return peers
+  const isOwn = ({ ip }: TrackerPeer) => familyOf(ip) === familyOf(client.ip)
+  return [...peers.filter(isOwn), ...peers.filter((peer) => !isOwn(peer))]
 }
 
 /**
- * @param takesBoth whether the client is also sent peers of the other IP version
  * @returns the choice, or the refusal that the client gets
  * @throws BittorrentError SWARM_REFUSED
  */
-export function readReply(
-  reply: Value | undefined,
-  client: TrackerClient,
-  takesBoth = false
-): Choice | BittorrentError {
-  if (Array.isArray(reply)) return offeredIn(reply, client, takesBoth)
+export function readReply(reply: Value | undefined, client: TrackerClient): Choice | BittorrentError {
+  if (Array.isArray(reply)) return offeredIn(reply, client)
   const { peers, refuse, interval } = (isPlainObject(reply) ? reply : {}) as Record<string, Value | undefined>
   const { least, most } = INTERVAL_SECONDS
   if (interval !== undefined && !(typeof interval === 'number' && interval >= least && interval <= most))
@@ -51,12 +52,14 @@ export function readReply(
   if (typeof refuse === 'string' && refuse !== '')
     return refused([...refuse].slice(0, REASON_LENGTH).join(''), seconds)
   if (refuse === undefined && Array.isArray(peers))
-    return Object.assign(offeredIn(peers, client, takesBoth), { interval: seconds })
+    return Object.assign(offeredIn(peers, client), { interval: seconds })
   throw mistake("onGet has to return an array of peers, { peers, interval } or { refuse: 'a reason' }")
 }
 
 /** The object may name peers that have never announced themselves. */
-function offeredIn(items: readonly Value[], client: TrackerClient, takesBoth: boolean): SwarmPeer[] {
+function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] {
+  // Only an answer by HTTP has a list for each IP version.
+  const takesBoth = client.protocol === 'http'
   const offered = new Map<string, SwarmPeer>()
   for (const [at, item] of items.entries()) {
     if (offered.size === client.wanted) break

@@ -1,5 +1,6 @@
-// Lets a strict tracker object decide before a client of the DHT is stored. A client usually looks a swarm up before it announces itself, and the verdict on
-// the lookup then counts. But a token is valid for every swarm, so the object is asked about an announcement that follows no lookup.
+// Lets a tracker object decide before a client of the DHT is stored. A client usually looks a swarm up before
+// it announces itself, and the verdict on the lookup then counts. But a token is valid for every swarm, so
+// the object is asked about an announcement that follows no lookup.
 import { steadyMs } from '@halley/clock'
 import { LruMap } from '@halley/model'
 import { type Endpoint, familyOf, showEndpoint } from '../addresses.ts'

@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { TrackerClient, TrackerRequest } from '@halley/aso'
-import { decodeValue, defined, isPlainObject, LruMap } from '@halley/model'
+import { decodeValue, isPlainObject, LruMap } from '@halley/model'
 import {
   createSandbox,
   encodedSize,
@@ -23,23 +23,24 @@ import { CANDIDATES, type Choice, type Chooser } from './chooser.ts'
 import { mistake, peersFor, readReply } from './exchange.ts'
 import { Turns } from './turns.ts'
 
-/** A tracker object's code, with what it declares. Gateways of 0.6.0 read this from the policy too, and ignore `sample`. */
+/** A tracker object's code, with what it declares. The policy stores this. */
 export type TrackerCode = {
   readonly code: string
   readonly perClient: boolean
   readonly probe: boolean
   /** Whether each swarm is stored as an object with this code. */
   readonly keepsPeers: boolean
-  /** The most candidates that it wants for a client. */
+  /** The most candidates of each IP version that it wants for a client. */
   readonly sample?: number
-  /** Whether its refusal also keeps out clients of the DHT, and clients that want no peers. Gateways before 0.8.0 ignore it. */
-  readonly strict?: boolean
-  /** Whether it sees and offers the peers of both IP versions. Gateways before 0.9.0 ignore it. */
-  readonly dualStack?: boolean
 }
 
 /** Enough to sort the candidates many times, and about 50 ms for an endless loop. */
-const LIMITS = { ...MAXIMAL_LIMITS, instructions: 5_000_000, steps: 50_000_000, memoryBytes: 8_000_000 }
+export const LIMITS = {
+  ...MAXIMAL_LIMITS,
+  instructions: 5_000_000,
+  steps: 50_000_000,
+  memoryBytes: 8_000_000
+}
 /** The encoded states of all swarms. Those that were used least recently begin again. */
 const STATES_BYTES = 16 * 1_024 * 1_024
 /** What a state takes besides its content. */
@@ -52,6 +53,18 @@ const EXCEEDED = new Set(['STATE_TOO_LARGE', 'MEMORY_EXCEEDED', 'INSTRUCTIONS_EX
  * would stall all swarms on a busy machine. So a run counts as deployed only if its input is small, and the run before it was short.
  */
 const SHORT = { peers: 200, stateBytes: 16_384, steps: 250_000 }
+
+const ALWAYS_STRICT =
+  'remove "strict": a refusal always keeps a client out. To store a client without offering it peers, return []'
+const ALWAYS_DUAL_STACK =
+  'remove "dualStack": objects always serve both IP versions. To keep them apart, have perClient, and return only peers of the version of client.ip'
+
+/** What `perClient` may have. Objects may say that they are `strict` and `dualStack`, which all are. */
+interface Options {
+  readonly sample?: number
+  readonly strict?: unknown
+  readonly dualStack?: unknown
+}
 
 type State = Pick<Stored, 'stored' | 'local'>
 
@@ -67,25 +80,24 @@ export interface RunnerOptions {
   onLog?(lines: string): void
   /** Called when a swarm's state has outgrown the limits. */
   onReset?(message: string): void
+  /** Called once, when the object first keeps a swarm empty by a refusal that its client is not told. */
+  onLockout?(message: string): void
 }
 
 /**
  * Reads what the code declares, and tries it on a sample swarm if it is a chooser.
- * @param isStrict refuses an object that has probably forgotten `perClient`, and would take the swarms out of the tables
- * @param needsLists refuses an object that answers with anything but a list of peers, as gateways of 0.6.0 would
+ * @param isDeploy refuses an object that has probably forgotten `perClient`, and would take the swarms out of the tables
  * @throws HalleyError CODE_INVALID
  */
 export async function checkTrackerCode(
   code: string,
   now: () => number,
-  isStrict = false,
-  needsLists = false
+  isDeploy = false
 ): Promise<TrackerCode> {
   const object = new ObjectChooser({ code, probe: false }, { now })
   try {
-    const declared = declarationsOf(await object.load(), isStrict)
-    if (!declared.keepsPeers && !(await answersWithLists(object)) && needsLists)
-      throw mistake('gateways of 0.6.0 understand neither "interval" nor "refuse"; upgrade all nodes first')
+    const declared = declarationsOf(await object.load(), isDeploy)
+    if (!declared.keepsPeers) await trySampleSwarm(object)
     return { code, ...declared }
   } catch (error) {
     if (!(error instanceof BittorrentError)) throw error
@@ -95,61 +107,46 @@ export async function checkTrackerCode(
   }
 }
 
-function declarationsOf({ stored, handlers }: Stored, isStrict: boolean): Omit<TrackerCode, 'code'> {
+function declarationsOf({ stored, handlers }: Stored, isDeploy: boolean): Omit<TrackerCode, 'code'> {
   const state = decodeValue(stored) as Record<string, Value | undefined>
   const hasOnUpdate = handlers.includes('onUpdate')
   // Any other field may be the state of an existing object, and so may this one if the object keeps its peers.
   const options = !hasOnUpdate && isPlainObject(state.perClient) ? state.perClient : undefined
-  const {
-    sample = CANDIDATES,
-    strict,
-    dualStack,
-    ...unknown
-  } = (options ?? {}) as Pick<TrackerCode, 'sample' | 'strict' | 'dualStack'>
+  const { sample = CANDIDATES, strict, dualStack, ...unknown } = (options ?? {}) as Options
   const [misspelt] = Object.keys(unknown)
   if (misspelt !== undefined)
-    throw mistake(
-      `perClient has to be true, or have only sample, strict and dualStack, but it has '${misspelt}'`
-    )
+    throw mistake(`perClient has to be true or { sample: N }, but it has '${misspelt}'`)
   if (!Number.isInteger(sample) || sample < 0 || sample > CANDIDATES)
     throw mistake(`perClient has to be true, or { sample: N } with N from 0 to ${CANDIDATES}`)
-  for (const [name, value] of Object.entries({ strict, dualStack }))
-    if (value !== undefined && typeof value !== 'boolean')
-      throw mistake(`perClient.${name} has to be true or false`)
   const perClient = state.perClient === true || options !== undefined
-  if (isStrict && !perClient && !hasOnUpdate)
+  if (strict !== undefined && strict !== true) throw mistake(ALWAYS_STRICT)
+  if (dualStack !== undefined && dualStack !== true) throw mistake(ALWAYS_DUAL_STACK)
+  if (!perClient && state.dualStack === false) throw mistake(ALWAYS_DUAL_STACK)
+  if (isDeploy && !perClient && !hasOnUpdate)
     throw mistake('it needs "perClient: true" to choose peers, or an onUpdate to keep them')
   const keepsPeers = !perClient || hasOnUpdate
   return {
     perClient,
     keepsPeers,
     probe: state.probe === true,
-    ...defined({ sample: options && sample, strict, dualStack }),
-    ...(!perClient && state.dualStack === true && { dualStack: true })
+    ...(options !== undefined && { sample })
   }
 }
 
 /** Asks the object on behalf of a leecher and a seed. @throws BittorrentError SWARM_REFUSED */
-async function answersWithLists(object: ObjectChooser): Promise<boolean> {
+async function trySampleSwarm(object: ObjectChooser): Promise<void> {
   const peers = [true, false].map((seed, at) => ({ ip: `192.0.2.${at + 2}`, port: 6881, seed, rttMs: 20 }))
-  let hasOnlyLists = true
   for (const seed of [false, true]) {
     const client = { ip: '192.0.2.1', port: 6881, seed, wanted: 50, protocol: 'udp', rttMs: 10 } as const
-    try {
-      if ('interval' in (await object.choose(Buffer.alloc(HASH_BYTES), client, peers))) hasOnlyLists = false
-    } catch (error) {
+    await object.choose(Buffer.alloc(HASH_BYTES), client, peers).catch((error: unknown) => {
       if (!isRefusal(error)) throw error
-      hasOnlyLists = false
-    }
+    })
   }
-  return hasOnlyLists
 }
 
 export class ObjectChooser implements Chooser {
   readonly timing: Chooser['timing']
   readonly sample: number | undefined
-  readonly strict: boolean
-  readonly dualStack: boolean
   readonly #code: string
   readonly #options: RunnerOptions
   readonly #turns: Turns
@@ -159,16 +156,15 @@ export class ObjectChooser implements Chooser {
   #sandbox: Promise<Sandbox> | undefined
   #loaded: Stored | undefined
   #wasShort = true
+  #hasLockedOut = false
   #isClosed = false
 
   constructor(
-    { code, probe, sample, strict = false, dualStack = false }: Omit<TrackerCode, 'perClient' | 'keepsPeers'>,
+    { code, probe, sample }: Omit<TrackerCode, 'perClient' | 'keepsPeers'>,
     options: RunnerOptions
   ) {
     this.timing = probe ? 'probe' : 'cheap'
     this.sample = sample
-    this.strict = strict
-    this.dualStack = dualStack
     this.#code = code
     this.#turns = new Turns(options.load)
     this.#options = options
@@ -248,11 +244,19 @@ export class ObjectChooser implements Chooser {
       throw mistake(`an object without onUpdate cannot use comet.${action.type}`)
     })
     if (logs.length > 0) this.#options.onLog?.(logs.join('; '))
-    const answer = readReply(outcome.reply, client, this.dualStack && client.protocol === 'http')
+    const answer = readReply(outcome.reply, client)
+    if (answer instanceof BittorrentError) this.#noteRefusal(request, answer.message)
     // A client that wants no peers is offered none, so it must not use up the object's turns or quotas.
     if (client.wanted === 0) return answer
     if (outcome.stateChanged || outcome.localChanged) this.#keep(infoHash, outcome)
     return answer
+  }
+
+  #noteRefusal({ infoHash, client, peers }: TrackerRequest, reason: string): void {
+    const isTold = client.wanted > 0 && client.protocol !== 'dht'
+    if (isTold || peers.length > 0 || this.#hasLockedOut) return
+    this.#hasLockedOut = true
+    this.#options.onLockout?.(`swarm ${infoHash} ("${reason}"). To let a first seed in, return [] for it`)
   }
 
   /** The state stays in CBOR, because decoding and encoding it would cost more than most policies. */

@@ -21,17 +21,21 @@ import {
   type TrackerSwarms
 } from '../swarms.ts'
 import type { SwarmTable } from '../table/swarm-table.ts'
-import { type Choice, candidatesOf, chosenSwarms, clientOf, drawFrom, ofOtherFamily } from './chooser.ts'
+import { type Choice, candidatesOf, clientOf, drawFrom, ofOtherFamily } from './chooser.ts'
 import { NEAR_PEERS } from './near-peers.ts'
 import type { ObjectChooser, Verdict } from './tracker-object.ts'
 import { Turns } from './turns.ts'
 
 export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
-  const { timing, peers } = chosenSwarms(table, NEAR_PEERS)
+  const peers = (infoHash: Uint8Array, requester: Endpoint, want: PeerQuery) => {
+    if (want.max === 0) return []
+    const drawn = drawFrom(table, infoHash, requester, want)
+    return NEAR_PEERS.choose(infoHash, clientOf(requester, want, drawn), candidatesOf(requester, drawn))
+  }
   const turns = new Turns(load)
   return {
     ...withoutPeers(table),
-    timing,
+    timing: NEAR_PEERS.timing,
     placesForOther: table.placesForOther.bind(table),
     async offer(infoHash, requester, want) {
       // The choice is wrapped, so that a far client's delay does not hold up the queue.
@@ -60,8 +64,7 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
       // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused one is neither stored nor renewed.
       const applyQuietly = (verdict: Verdict) =>
         isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
-      const needsVerdict =
-        want.max > 0 || (object.strict && peer.port > 0 && announcementOf(undefined).event !== 'stopped')
+      const needsVerdict = want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
       // A client's departure must not overtake its arrival.
       const decided = needsVerdict
         ? object.decide(infoHash, clientOf(peer, want), 0, draw, want.max > 0 ? apply : applyQuietly)
@@ -79,7 +82,7 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
 
 /** A client that has announced itself by both IP versions is one candidate, so that the object can count clients. */
 function candidatesFor(
-  { sample, dualStack }: ObjectChooser,
+  { sample }: ObjectChooser,
   table: SwarmTable,
   infoHash: Uint8Array,
   client: Endpoint,
@@ -88,7 +91,6 @@ function candidatesFor(
   const draw = (query: PeerQuery) =>
     candidatesOf(client, drawFrom(table, infoHash, client, query, sample), sample)
   const own = draw(want)
-  if (!dualStack) return own
   const nameOf = (peer: Endpoint, peerId = table.peerIdOf(infoHash, peer)) =>
     peerId === undefined ? showEndpoint(peer) : clientName(peerId, peer.port)
   const known = new Set([nameOf(client, want.peerId), ...own.map((peer) => nameOf(peer))])

@@ -6,7 +6,6 @@
 // A late job starts only if no fresh one can. So a burst is served in full, while under lasting overload all effort goes into answers that are still
 // prompt. Within each state, groups take turns, so that the burst of one does not delay the others.
 import { type Holder, Shares } from '@halley/membership'
-import { getOrInsert } from '@halley/model'
 import { BittorrentError } from '../errors.ts'
 
 /** A request may pass two queues, and should still be answered within two seconds. */
@@ -155,7 +154,7 @@ class Groups {
 
   add(waiting: Waiting): void {
     this.#byAge.add(waiting)
-    getOrInsert(this.#byGroup, waiting.job.group, () => []).push(waiting)
+    this.#byGroup.getOrInsertComputed(waiting.job.group, () => []).push(waiting)
   }
 
   /** The oldest job of each group. A group that is sent back meanwhile comes again. */

@@ -2,7 +2,7 @@
 //
 // A client that knows the rest of Mainline announces itself at the nodes nearest to the info-hash, which are rarely gateways. So once two
 // clients have asked for a swarm, the gateway looks it up too. It accepts only those clients, because it knows the distance of nobody else.
-import { getOrInsert, LruMap, TokenBucket } from '@halley/model'
+import { LruMap, TokenBucket } from '@halley/model'
 import { type Endpoint, showEndpoint } from '../addresses.ts'
 import { FOLLOW_UPS } from './limits.ts'
 import type { MeasuredClient } from './proximity.ts'
@@ -39,7 +39,10 @@ export class FollowUps {
     const [swarm, name] = [hexOf(infoHash), showEndpoint(asker.client)]
     // Clients refresh their routing tables by asking for random info-hashes, which are not worth a lookup.
     const isShared = this.#askers.peek(swarm) !== undefined
-    const askers = getOrInsert(this.#askers, swarm, () => new LruMap<string, Asker>(FOLLOW_UPS.clients))
+    const askers = this.#askers.getOrInsertComputed(
+      swarm,
+      () => new LruMap<string, Asker>(FOLLOW_UPS.clients)
+    )
     if (isShared && askers.peek(name) === undefined && this.#due.size < FOLLOW_UPS.swarms)
       this.#due.set(swarm, {
         at: this.#due.get(swarm)?.at ?? now + FOLLOW_UPS.waitMs,

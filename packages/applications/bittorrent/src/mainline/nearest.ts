@@ -7,7 +7,6 @@
 //
 // The same holds while a tracker object decides for each client, unless the gateway has joined Mainline: other clients would give away what it hides.
 import { sharedPrefixBits } from '@halley/membership'
-import { getOrInsert } from '@halley/model'
 import { COMPACT_BYTES, type Family, isLocal, writeCompact } from '../addresses.ts'
 import type { Bencoded } from '../bencode.ts'
 import type { Swarms } from '../swarms.ts'
@@ -80,7 +79,7 @@ export class Nearest {
     const kind = `${family}${Number(client.isLocal)}${Number(client.isTransmission)}${Number(client.getsOnlyGateways)}`
     const name = kind + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
     const write = (): Buffer => compactNodes(this.#select(table, target, family, client), family)
-    return getOrInsert(this.#cache, name, write)
+    return this.#cache.getOrInsertComputed(name, write)
   }
 
   #select(table: RoutingTable, target: Uint8Array, family: Family, client: Client): Contact[] {

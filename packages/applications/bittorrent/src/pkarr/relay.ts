@@ -129,7 +129,7 @@ async function put(options: RelayOptions, k: Buffer, request: IncomingMessage): 
   const payload = await bodyOf(request)
   if (payload === undefined)
     return { status: 413, body: `a signed packet has at most ${PAYLOAD_BYTES} bytes` }
-  // The specification has dropped If-Match, but earlier clients still send it, and rely on it.
+  // The specification has dropped If-Match, but some clients still send it, and rely on it.
   const match = request.headers['if-match']?.replace(/^"(.*)"$/, '$1')
   if (match !== undefined && !/^\d{1,20}$/.test(match))
     return { status: 400, body: 'If-Match is a timestamp in microseconds' }

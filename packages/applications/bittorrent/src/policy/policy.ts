@@ -35,18 +35,12 @@ const LOADING_MS = 10_000
 
 const FILE = 'tracker-policy.json'
 
-/** The deployed tracker object that a stopped gateway has saved in its data folder, for `halley downgrade`. */
-export function savedTrackerObject(folder: string): TrackerCode | undefined {
-  const file = join(folder, FILE)
-  return (existsSync(file) && JSON.parse(readFileSync(file, 'utf8')).object?.[1]) || undefined
-}
-
 export class Policy implements Rules {
   settings = DEFAULT_SETTINGS
   /** Secrets for the UDP tracker's connection ids. The first is the network's, once that is known. The previous one stays, so that its ids remain valid. */
   secrets: readonly string[] = [randomBytes(16).toString('base64url')]
   readonly lists: { readonly allow: SharedList; readonly deny: SharedList; readonly keys: SharedList }
-  /** Whether the data folder has no saved policy: the gateway is new, or ran an earlier version. */
+  /** Whether the data folder has no saved policy yet. */
   readonly isFirstStart: boolean
   readonly #map: SharedMap
   readonly #options: PolicyOptions

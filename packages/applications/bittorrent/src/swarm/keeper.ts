@@ -34,7 +34,7 @@ import { ObjectPuts } from './puts.ts'
 import { ObjectReads } from './reads.ts'
 import { type KnownPeer, knownPeer, mark, recordOf, type View } from './record.ts'
 import { Reports } from './reports.ts'
-import type { Shortcuts } from './shortcuts.ts'
+import type { ChecksumOf } from './shortcuts.ts'
 import { interleave, rootKey, type Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Write, Writes } from './writes.ts'
 
@@ -48,7 +48,7 @@ export interface KeeperOptions {
   /** How many peers of one public address a swarm keeps (../address-limit.ts). Default: no limit. */
   readonly peersPerAddress?: number
   /** Lets a busy gateway skip the gets of unknown and unchanged swarms. Default: it makes them all. */
-  readonly checksumOf?: Shortcuts['checksumOf']
+  readonly checksumOf?: ChecksumOf
   /** Called with each get and put that fails. */
   readonly onError?: (error: BittorrentError) => void
   /** Beginning of the objects' keys. Default: `bittorrent/`. */

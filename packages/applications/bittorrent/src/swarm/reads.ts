@@ -12,14 +12,14 @@ import { Backlog, type Load } from '../load/backlog.ts'
 import { ownCopy, valuesOf } from '../shared-map.ts'
 import { FAILED_MS, MAX_CONCURRENT_GETS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
-import type { Shortcuts } from './shortcuts.ts'
+import type { ChecksumOf } from './shortcuts.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
 export interface ReadsParts {
   readonly node: Pick<HalleyNode, 'get'>
   readonly load: Load | undefined
   readonly cachesAll: boolean
-  readonly checksumOf: Shortcuts['checksumOf'] | undefined
+  readonly checksumOf: ChecksumOf | undefined
   readonly failure: typeof swarmError
   now(): number
   update(object: SwarmObject, view: View, askedAt: number): void
@@ -122,7 +122,7 @@ export class ObjectReads {
     if (read !== undefined) this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
   }
 
-  /** All peers of an object. An object with older or third-party code returns only some. */
+  /** All peers of an object. An object with other code than swarm.aso.js may return only some. */
   async allPeers(object: SwarmObject): Promise<readonly KnownPeer[]> {
     const { seeds, leechers } = await this.view(object, ALL)
     return [...seeds, ...leechers]

@@ -58,7 +58,7 @@ export function knownPeer({ ip, port }: Endpoint, seed: boolean): KnownPeer {
  * Coordinates: peers have none of their own, so the record has those of the node. The height differs: it is the part of the round-trip time
  * to the peer that the height of the node does not explain.
  *
- * Time: the record is dated one unit back, because objects of earlier versions refuse times that are ahead of their node's clock.
+ * Time: the record is dated one unit back, because a stored object may refuse times ahead of its node's clock.
  * @param place coordinates of the node, if it knows them
  * @param rttMs round-trip time from the node to the peer, if it was measured
  */
@@ -86,8 +86,8 @@ export function recordOf(
  *   completed     it has completed its download; the object counts that once
  *   seedUnknown   it did not say whether it is a seed; the object keeps what it knew before
  *
- * Objects of earlier versions read any mark as HAS_COORDINATES. So a record without coordinates gets the distance that they assume for such
- * peers.
+ * The code of a stored object may read any mark as HAS_COORDINATES. So a record without coordinates gets the
+ * distance that objects assume for such peers.
  */
 export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   const kind = record.length - KIND

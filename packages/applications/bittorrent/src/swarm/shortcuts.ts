@@ -1,41 +1,29 @@
-// Says which shortcuts a busy gateway may take around the objects of the DHT's swarms. That depends on its network.
+// Lets a gateway see in its node's own copy whether the object of a swarm has changed, which saves a get.
+// Whether the copy can tell depends on the node's role and on the size of its network.
 import { steadyMs } from '@halley/clock'
-import { LEVELS } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { CopyChecksums } from 'halley/copy-checksums'
 import { VIEW_MS } from './limits.ts'
 
-export interface Shortcuts {
-  /** Whether announcements may wait in the ledger (write-behind.ts). Gateways of earlier releases would not find them there. */
-  mayDefer(): boolean
-  /** Changes with the object. Null if the object does not exist, and undefined if only a get can tell. */
-  checksumOf(key: string): number | null | undefined
-}
+/** Changes with the object. Null if the object does not exist, and undefined if only a get can tell. */
+export type ChecksumOf = (key: string) => number | null | undefined
 
-export function shortcutsOf(node: HalleyNode & Partial<CopyChecksums>): Shortcuts {
+export function checksumsOf(node: HalleyNode & Partial<CopyChecksums>): ChecksumOf {
   let facts: ReturnType<typeof factsOf> | undefined
-  const current = () => {
+  return (key) => {
     if (facts === undefined || steadyMs() - facts.at > VIEW_MS) facts = factsOf(node)
-    return facts
-  }
-  return {
-    mayDefer: () => current().isUpgraded,
-    checksumOf(key) {
-      const { getsWrites, holdsAll } = current()
-      if (!getsWrites) return undefined
-      const checksum = node.copyChecksum?.(key)
-      if (checksum !== null) return checksum
-      // This node has no copy. That proves the object absent only if the node is a home of every key.
-      return holdsAll ? null : undefined
-    }
+    if (!facts.getsWrites) return undefined
+    const checksum = node.copyChecksum?.(key)
+    if (checksum !== null) return checksum
+    // This node has no copy. That proves the object absent only if the node is a home of every key.
+    return facts.holdsAll ? null : undefined
   }
 }
 
 function factsOf(node: HalleyNode) {
-  const { programs, quorum, role, copies } = node.status()
+  const { quorum, role, copies } = node.status()
   return {
     at: steadyMs(),
-    isUpgraded: programs.readByAll >= LEVELS.release06,
     getsWrites: role === undefined && copies?.refusing === undefined,
     holdsAll: node.peers().filter(({ visitor }) => !visitor).length < quorum.n
   }

@@ -21,9 +21,8 @@ import {
 import type { SwarmTable } from '../table/swarm-table.ts'
 import type { SwarmKeeper } from './keeper.ts'
 import { CALM_RATE, DEFERRED } from './limits.ts'
-import type { Shortcuts } from './shortcuts.ts'
 
-export interface WriteBehindParts extends Pick<Shortcuts, 'mayDefer'> {
+export interface WriteBehindParts {
   readonly keeper: SwarmKeeper
   readonly table: SwarmTable
   /** Milliseconds of the monotonic clock. */
@@ -46,8 +45,7 @@ export class WriteBehind implements Swarms {
 
   /** A deferred announcement resolves at once, and is durable within a second. @throws BittorrentError as the keeper does */
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
-    const { keeper, table, now, mayDefer } = this.#parts
-    if (!mayDefer()) return keeper.announce(infoHash, peer, what)
+    const { keeper, table, now } = this.#parts
     this.#isDeferring &&= keeper.hasDeferred
     const prefersPut = !this.#isDeferring || table.isFull
     const putsAtOnce = prefersPut && this.#budget.take(now())

@@ -1,7 +1,6 @@
 // Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48). URLSearchParams cannot do it, because
 // info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
 // unclear.
-import { getOrInsert } from '@halley/model'
 import { refused } from '../errors.ts'
 import { EVENTS, HASH_BYTES } from '../swarms.ts'
 import type { AnnounceRequest } from './core.ts'
@@ -60,7 +59,7 @@ function parametersOf(query: string): Map<string, string[]> {
     const split = part.indexOf('=')
     if (split < 0) continue
     const name = decoded(part.slice(0, split))
-    getOrInsert(parameters, name, () => []).push(decoded(part.slice(split + 1)))
+    parameters.getOrInsertComputed(name, () => []).push(decoded(part.slice(split + 1)))
   }
   return parameters
 }

@@ -19,14 +19,14 @@ export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
-  readonly #isDualStack: boolean
+  readonly #combines: boolean | Promise<boolean>
   /** Objects have no peer ids. These are the ids of the peers that announced themselves here, by swarm and address. */
   readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
 
-  /** @param isDualStack whether an answer may combine the objects of both IP versions. It may then have more peers than either one returns */
-  constructor(swarms: CountedSwarms, isDualStack = false) {
+  /** @param combines whether an answer may have the peers of both IP versions (../choice/both-versions.ts) */
+  constructor(swarms: CountedSwarms, combines: boolean | Promise<boolean> = true) {
     this.#swarms = swarms
-    this.#isDualStack = isDualStack
+    this.#combines = combines
   }
 
   get timing(): Swarms['timing'] {
@@ -53,7 +53,7 @@ export class ObjectSwarms implements TrackerSwarms {
 
   /** Each IP version has an object of its own. */
   async placesForOther(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<number> {
-    if (!this.#isDualStack || want.max === 0) return 0
+    if (want.max === 0 || !(await this.#combines)) return 0
     const supplyOf = async (query: PeerQuery): Promise<Supply> => {
       const peers = await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)
       return { peers: peers.length, hasSeed: peers.some(({ seed }) => seed) }

@@ -35,8 +35,8 @@ test('a chooser gets the client, and the other peers with their times', async ()
       announce: async () => {},
       allPeers() {},
       sample() {},
-      peers: async (_hash: unknown, from: object, query: object) =>
-        Object.assign(seen, { from, query }) && peers
+      peers: async (_hash: unknown, from: object, query: PeerQuery) =>
+        query.family === (want.family ?? 4) ? Object.assign(seen, { from, query }) && peers : []
     }
     const choose: Chooser['choose'] = (_hash, client, candidates) =>
       Object.assign(seen, { client, candidates }) && []
@@ -78,6 +78,16 @@ test('an object sees the candidates in any order, with the bits that they share 
   )
 })
 
+test('peers of the other IP version come last, unless the client asks by HTTP over IPv6', () => {
+  const candidates = [leecher(4, '192.0.2.4'), leecher(6, '2001:db8::6')]
+  const orders = (ip: string, protocol: 'udp' | 'http') =>
+    new Set(range(60).map(() => portsOf(peersFor({ ...CLIENT, ip, protocol }, candidates)).join()))
+  assert.deepEqual(
+    [orders('192.0.2.1', 'udp'), orders('192.0.2.1', 'http'), orders('::1', 'udp'), orders('::1', 'http')],
+    [new Set(['4,6']), new Set(['4,6']), new Set(['6,4']), new Set(['4,6', '6,4'])]
+  )
+})
+
 test('a client gets the first wanted peers of its IP version, each once', () => {
   const mapped = { ip: '::ffff:10.0.0.1', port: 65_535, seed: true }
   const reply = [{ ip: '2001:DB8::1', port: 1 }, mapped, mapped, { ...atPort(1), seed: 1 }, atPort(3), null]
@@ -108,13 +118,8 @@ test('any other answer is a mistake', () => {
 })
 
 test('what an object declares', async () => {
-  const declared = async (fields: string, isStrict = true, needsLists = false) => {
-    const { code: _, ...rest } = await checkTrackerCode(
-      `export default { ${fields} }`,
-      Date.now,
-      isStrict,
-      needsLists
-    )
+  const declared = async (fields: string, isDeploy = true) => {
+    const { code: _, ...rest } = await checkTrackerCode(`export default { ${fields} }`, Date.now, isDeploy)
     return rest
   }
   const [chooser, keeper] = [true, false].map((perClient) => ({
@@ -123,7 +128,7 @@ test('what an object declares', async () => {
     probe: false
   }))
   const lists = 'onGet: ({ payload }) => payload.peers'
-  assert.deepEqual(await declared(`perClient: true, sample: 5, probe: true, ${lists}`, true, true), {
+  assert.deepEqual(await declared(`perClient: true, sample: 5, probe: true, ${lists}`), {
     ...chooser,
     probe: true
   })
@@ -132,7 +137,7 @@ test('what an object declares', async () => {
     ...chooser,
     sample: 0
   })
-  assert.deepEqual(await declared('perClient: { ann: 1 }, onUpdate() {}', true, true), keeper)
+  assert.deepEqual(await declared('perClient: { ann: 1 }, onUpdate() {}'), keeper)
   assert.deepEqual(await declared('perClient: true, onUpdate() {}'), { ...keeper, perClient: true })
   assert.deepEqual(await declared('perClient: 1, probe: 1', false), keeper)
   for (const wrong of ['sample: -1', 'sample: 1001', 'sample: 1.5', 'smaple: 5'])
@@ -140,11 +145,17 @@ test('what an object declares', async () => {
       code: 'CODE_INVALID',
       message: /perClient/
     })
+  assert.deepEqual(await declared(`perClient: { strict: true, dualStack: true }, ${lists}`), {
+    ...chooser,
+    sample: 1_000
+  })
+  for (const [wrong, message] of [
+    [`perClient: { strict: false }, ${lists}`, /remove "strict".*return \[\]/],
+    [`perClient: { dualStack: false }, ${lists}`, /remove "dualStack".*client\.ip/],
+    ['dualStack: false, onUpdate() {}', /remove "dualStack"/]
+  ] as const)
+    await assert.rejects(declared(wrong), { code: 'CODE_INVALID', message })
   await assert.rejects(declared('perClient: true, onGet() { comet.deleteSelf(); return [] }'), /deleteSelf/)
-  const onlyForSeeds = (answer: string) =>
-    `perClient: true, onGet: ({ payload }) => payload.client.seed ? ${answer} : []`
-  for (const answer of ["{ refuse: 'no' }", '{ peers: [] }'])
-    await assert.rejects(declared(onlyForSeeds(answer), true, true), /0\.6\.0/)
   await assert.rejects(
     declared('perClient: true, onGet: ({ payload }) => payload.client.seed ? [] : misspelt'),
     /misspelt/

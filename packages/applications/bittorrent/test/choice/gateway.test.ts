@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
-import { LEVELS } from '@halley/model'
 import { createNode } from 'halley'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
@@ -50,16 +49,11 @@ test('a gateway', async (t) => {
     assert.deepEqual([(await announce(randomBytes(20), '192.0.2.1', 1)).failure, notices], ['refused', []])
   })
 
-  await t.test('offers a client only peers of its own IP version, whatever the object returns', async () => {
-    await admin.deploy(choosing("[{ ip: '2001:db8::9', port: 9 }, { ip: '192.0.2.9', port: 9 }, ...peers]"))
-    const hash = randomBytes(20)
-    for (const ip of ['192.0.2.1', '2001:db8::1']) await announce(hash, ip, 1)
-    assert.deepEqual((await announce(hash, '192.0.2.2', 0)).offered, ['192.0.2.9:9', '192.0.2.1:1'])
-    assert.deepEqual((await announce(hash, '2001:db8:2::1', 0)).offered, [
-      '[2001:db8::9]:9',
-      '[2001:db8::1]:1'
-    ])
-    for (const way of ways) assert.deepEqual(await way.ask(randomBytes(20)), [9], way.name)
+  await t.test('offers the other IP version only by HTTP, whatever the object returns', async () => {
+    await admin.deploy(choosing("[{ ip: '2001:db8::9', port: 8 }, { ip: '192.0.2.9', port: 9 }]"))
+    for (const ip of ['192.0.2.1', '2001:db8::1'])
+      assert.deepEqual((await announce(randomBytes(20), ip, 0)).offered, ['192.0.2.9:9', '[2001:db8::9]:8'])
+    for (const way of ways.slice(0, 2)) assert.deepEqual(await way.ask(randomBytes(20)), [9], way.name)
   })
 
   await t.test('shows an object four peers of an address, and a sample only if it asks for one', async () => {
@@ -97,54 +91,67 @@ test('a gateway', async (t) => {
     assert.deepEqual([(await scrape(hash)).incomplete, notices.splice(0).length], [3, 1])
   })
 
-  await t.test(
-    'stores the first peer of a swarm if it wants no peers or comes by DHT, despite a refusal',
-    async () => {
+  await t.test('keeps out a refused first seed that is not told why, and logs that once', async () => {
+    const [dht] = ways
+    const joins = [
+      (hash: Buffer) => announce(hash, '192.0.2.1', 1, '&left=0&numwant=0'),
+      (hash: Buffer) => dht.announce(hash, 1)
+    ]
+    for (const join of joins) {
       await admin.deploy(choosing("peers.length > 0 ? peers : { refuse: 'no seed yet' }"))
       const hash = randomBytes(20)
-      await announce(hash, '192.0.2.1', 1, '&left=0&numwant=0')
-      assert.deepEqual((await announce(hash, '192.0.2.2', 2)).offered, ['192.0.2.1:1'])
-      const [dht] = gateway.ways
-      const other = randomBytes(20)
-      await dht.announce(other, 1)
-      await eventually(async () => assert.deepEqual(await dht.ask(other), [1]))
+      assert.deepEqual([(await announce(hash, '192.0.2.2', 2)).failure, notices], ['no seed yet', []])
+      for (const _ of range(2)) await join(hash)
+      assert.equal((await announce(hash, '192.0.2.2', 2)).failure, 'no seed yet')
+      assert.deepEqual(await dht.ask(hash), [])
+      assert.match(notices.splice(0).join('\n'), /^.*keeps a swarm empty.*no seed yet.*return \[\] for it$/)
     }
-  )
+  })
 
-  await t.test(
-    'with a strict object, stores no refused client that wants no peers, and leaves the state alone',
-    async (t) => {
-      await assert.rejects(admin.deploy(choosing('peers', "{ strict: 'no' }")), { code: 'CODE_INVALID' })
-      await admin.deploy(`export default { perClient: { strict: true }, runs: 0, onGet({ payload: { client, peers } }) {
+  await t.test('stores no refused client of the DHT', async () => {
+    await admin.deploy(choosing("client.seed ? { refuse: 'no' } : peers"))
+    const [[dht], hash] = [ways, randomBytes(20)]
+    for (const port of [1, 2, 3]) await dht.announce(hash, port, port === 2)
+    await eventually(async () => assert.deepEqual((await dht.ask(hash)).sort(), [1, 3]))
+    assert.deepEqual(notices, [], 'the swarm was not empty')
+  })
+
+  await t.test('marks a deployed object for gateways of the previous release', async () => {
+    for (const [source, dualStack] of [
+      [choosing('peers'), true],
+      [code, true],
+      [PER_CLIENT, false]
+    ] as const) {
+      await admin.deploy(source)
+      const { value } = await node.get('halley:tracker/policy')
+      assert.partialDeepStrictEqual((value as { object: unknown[] }).object[1], { strict: true, dualStack })
+    }
+  })
+
+  await t.test('stores no refused client that wants no peers, and leaves the state alone', async (t) => {
+    await admin.deploy(`export default { perClient: true, runs: 0, onGet({ payload: { client, peers } }) {
       this.runs++
       return client.port === 2 || client.seed ? { refuse: 'no' } : { peers, interval: this.runs } } }`)
-      const hash = randomBytes(20)
-      for (const [port, more] of [
-        [1, '&left=1'],
-        [2, '&left=1'],
-        [3, '&left=1'],
-        [3, '&left=0&event=stopped']
-      ] as const)
-        assert.equal((await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure, undefined)
-      // Nor does a WebSocket lead into the swarm of the other clients.
-      await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
-      const { offered, interval } = await announce(hash, '192.0.2.9', 0)
-      assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
-    }
-  )
+    const hash = randomBytes(20)
+    for (const [port, more] of [
+      [1, '&left=1'],
+      [2, '&left=1'],
+      [3, '&left=1'],
+      [3, '&left=0&event=stopped']
+    ] as const)
+      assert.equal((await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure, undefined)
+    // Nor does a WebSocket lead into the swarm of the other clients.
+    await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
+    const { offered, interval } = await announce(hash, '192.0.2.9', 0)
+    assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
+  })
 
-  await t.test(
-    'deploys no object that is too large, has forgotten perClient, or would fail at 0.6.0',
-    async (t) => {
-      for (const wrong of [7, choosing('peers').padEnd(256 * 1_024 + 1)])
-        await assert.rejects(admin.deploy(wrong), { code: 'REQUEST_INVALID' })
-      await assert.rejects(admin.deploy(choosing('peers', 'false')), { code: 'CODE_INVALID' })
-      const status = node.status()
-      t.mock.method(node, 'status', () => ({ ...status, programs: { readByAll: LEVELS.release07 - 1 } }))
-      await assert.rejects(admin.deploy(choosing('({ peers })')), { code: 'CODE_INVALID' })
-      await admin.deploy(choosing('peers', '{ sample: 5 }').padEnd(256 * 1_024))
-    }
-  )
+  await t.test('deploys no object that is too large or has forgotten perClient', async () => {
+    for (const wrong of [7, choosing('peers').padEnd(256 * 1_024 + 1)])
+      await assert.rejects(admin.deploy(wrong), { code: 'REQUEST_INVALID' })
+    await assert.rejects(admin.deploy(choosing('peers', 'false')), { code: 'CODE_INVALID' })
+    await admin.deploy(choosing('peers', '{ sample: 5 }').padEnd(256 * 1_024))
+  })
 
   await t.test('resets a full state, and logs that and the object’s lines', async () => {
     const grow = "this.text += 'x'.repeat(client.port === 1 ? 600_000 : 0); comet.log('grown')"

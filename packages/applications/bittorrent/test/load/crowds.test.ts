@@ -13,9 +13,7 @@ import { loneNode, proxiedGateway } from '../proxied.ts'
 import { CLIENT, range, WANT } from '../swarm/stub-node.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 
-const atATime = (
-  most: number
-) => `export default { perClient: { strict: true }, onGet: ({ payload: { peers } }) =>
+const atATime = (most: number) => `export default { perClient: true, onGet: ({ payload: { peers } }) =>
   peers.length >= ${most} ? { refuse: 'full' } : { peers, interval: 3600 } }`
 
 test('a crowded gateway', async (t) => {

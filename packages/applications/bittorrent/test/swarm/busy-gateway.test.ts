@@ -8,7 +8,7 @@ import { chosenSwarms } from '../../src/choice/chooser.ts'
 import { MAX_WAIT_MS } from '../../src/load/backlog.ts'
 import { type KeeperNode, SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { CALM_RATE, DEFERRED, VIEW_STALE_MS } from '../../src/swarm/limits.ts'
-import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
+import { checksumsOf } from '../../src/swarm/shortcuts.ts'
 import { WriteBehind } from '../../src/swarm/write-behind.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 import { code, HASH, KEY, names, peer, REQUESTER } from './keepers.ts'
@@ -18,7 +18,7 @@ const WANT = { max: 50, family: 4 } as const
 const hash = (at: number) => Buffer.from(at.toString(16).padStart(40, '0'), 'hex')
 
 /** A gateway that has used up its puts. Its objects take all announcements, and offer nobody. */
-async function busyGateway(t: TestContext, network: MemoryNetwork, id: string, mayDefer = true) {
+async function busyGateway(t: TestContext, network: MemoryNetwork, id: string) {
   const puts: [key: string, peers: number][] = []
   const node = {
     put: async (key: string, { value }: { value: { news: { peers: Uint8Array } } }) =>
@@ -31,7 +31,6 @@ async function busyGateway(t: TestContext, network: MemoryNetwork, id: string, m
   const swarms = new WriteBehind({
     ...gateway,
     keeper,
-    mayDefer: () => mayDefer,
     now: () => 0,
     onFailure: assert.ifError
   })
@@ -86,7 +85,6 @@ test('only a busy gateway acknowledges an announcement whose put is slow', async
   const swarms = new WriteBehind({
     keeper,
     table,
-    mayDefer: () => true,
     now: () => 0,
     onFailure: assert.ifError
   })
@@ -105,21 +103,19 @@ test('only a busy gateway acknowledges an announcement whose put is slow', async
 test('a chooser sees a deferred peer whose address has four stored ones', async (t) => {
   const { keeper, swarms } = await busyGateway(t, new MemoryNetwork(t), 'a')
   const at = (port: number) => ({ ip: '203.0.113.1', port, seed: false })
-  t.mock.method(keeper, 'peers', () => [1, 2, 3, 4].map(at))
+  t.mock.method(keeper, 'peers', (...[, , { family }]: Parameters<SwarmKeeper['peers']>) =>
+    family === 4 ? [1, 2, 3, 4].map(at) : []
+  )
   await swarms.announce(HASH, at(5), {})
   const chosen = chosenSwarms(swarms, { choose: (_hash, _client, candidates) => candidates })
   assert.deepEqual(names(await chosen.peers(HASH, REQUESTER, WANT)), names([5, 1, 2, 3].map(at)))
 })
 
-test('an announcement stays in the ledger if the queue is full, and is put at once beside an earlier release', async (t) => {
-  const network = new MemoryNetwork(t)
-  const [mixed, full] = [await busyGateway(t, network, 'a', false), await busyGateway(t, network, 'b')]
+test('an announcement stays in the ledger if the queue is full', async (t) => {
+  const full = await busyGateway(t, new MemoryNetwork(t), 'a')
   for (let at = 0; at < DEFERRED.swarms; at++) await full.swarms.announce(hash(at), peer(1), {})
-  for (const { swarms } of [full, mixed]) await swarms.announce(HASH, peer(1), {})
-  assert.deepEqual(
-    [full.puts, mixed.puts, full.keeper.remembered.swarms],
-    [[], [[KEY, 1]], CALM_RATE.size + DEFERRED.swarms]
-  )
+  await full.swarms.announce(HASH, peer(1), {})
+  assert.deepEqual([full.puts, full.keeper.remembered.swarms], [[], CALM_RATE.size + DEFERRED.swarms])
   assert.deepEqual(await full.offered(), names([peer(1)]))
 })
 
@@ -128,7 +124,7 @@ test('unknown and unchanged swarms cost no get, but what a program has put is fo
   t.after(() => node.stop())
   const { mock } = t.mock.method(node, 'get')
   let [now, unknown] = [0, 0]
-  const keeper = new SwarmKeeper(node, { code, steady: () => now, checksumOf: shortcutsOf(node).checksumOf })
+  const keeper = new SwarmKeeper(node, { code, steady: () => now, checksumOf: checksumsOf(node) })
   const program = new SwarmKeeper(node, { code })
   const peersAndGets = async () => {
     now += VIEW_STALE_MS + 1
@@ -143,5 +139,5 @@ test('unknown and unchanged swarms cost no get, but what a program has put is fo
     assert.deepEqual(await peersAndGets(), [count, 0])
   }
   t.mock.method(node, 'peers', () => [{ id: 'another home' }])
-  assert.equal(shortcutsOf(node).checksumOf('unknown'), undefined)
+  assert.equal(checksumsOf(node)('unknown'), undefined)
 })

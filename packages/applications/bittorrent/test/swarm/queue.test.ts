@@ -182,7 +182,7 @@ function writeBehind(t: TestContext, deferred: number[], seed = false) {
     expireBehind: t.mock.fn()
   }
   const onFailure = t.mock.fn()
-  const parts = { keeper: stub.keeper, table, mayDefer: () => true, now: () => stub.now, onFailure }
+  const parts = { keeper: stub.keeper, table, now: () => stub.now, onFailure }
   const swarms = new WriteBehind(parts as unknown as WriteBehindParts)
   const offered = async (max: number) => {
     stub.now += 10_000

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { hash as digest } from 'node:crypto'
 import { test } from 'node:test'
-import { LEVELS } from '@halley/model'
 import type { HalleyNode, Value } from 'halley'
 import {
   CALM_RATE,
@@ -12,7 +11,7 @@ import {
   VIEW_STALE_MS,
   VIEW_WAIT_MS
 } from '../../src/swarm/limits.ts'
-import { shortcutsOf } from '../../src/swarm/shortcuts.ts'
+import { checksumsOf } from '../../src/swarm/shortcuts.ts'
 import { upgrading } from '../../src/swarm/upgrading.ts'
 import { atPort, CLIENT, fail, hash, idle, portsOf, range, stubbedKeeper, view, WANT } from './stub-node.ts'
 
@@ -190,13 +189,12 @@ test('a busy gateway caches nothing for an unknown swarm', async () => {
 
 test('shortcuts: a copy counts only at a node that gets all writes, and its absence only at a home of every key', () => {
   const shortcuts = (status: object, peers: object[] = [{}, {}, { visitor: true }]) =>
-    shortcutsOf({
-      status: () => ({ programs: { readByAll: LEVELS.release06 }, quorum: { n: 3 }, ...status }),
+    checksumsOf({
+      status: () => ({ quorum: { n: 3 }, ...status }),
       peers: () => peers,
       copyChecksum: (key: string) => (key === 'stored' ? 7 : null)
     } as unknown as HalleyNode)
-  const checksums = (status: object, peers?: object[]) =>
-    ['stored', 'absent'].map(shortcuts(status, peers).checksumOf)
+  const checksums = (status: object, peers?: object[]) => ['stored', 'absent'].map(shortcuts(status, peers))
   assert.deepEqual(
     [checksums({}), checksums({ copies: {} })],
     [
@@ -207,8 +205,6 @@ test('shortcuts: a copy counts only at a node that gets all writes, and its abse
   assert.deepEqual(checksums({}, [{}, {}, {}]), [7, undefined])
   for (const status of [{ role: 'visitor' }, { copies: { refusing: true } }])
     assert.deepEqual(checksums(status), [undefined, undefined])
-  const older = { programs: { readByAll: LEVELS.release06 - 1 } }
-  assert.deepEqual([shortcuts({}).mayDefer(), shortcuts(older).mayDefer()], [true, false])
 })
 
 test('an object with other code gets the deployed code, and continues with its own if that fails', async () => {
