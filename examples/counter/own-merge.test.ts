@@ -6,7 +6,7 @@ import { createTestNetwork } from 'halley-dht/testing'
 
 const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
 
-test('a counter that an earlier release has stored keeps its count', async () => {
+test('a deploy keeps the shares that the object has stored', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
   await node.deploy('count', { code: 'export default { ups: { a: 9 }, downs: { a: 2 } }' })

@@ -1,4 +1,4 @@
-// Each test plays the other side as 0.8.0 does, because the two laptops may have different releases.
+// Each test runs one side of drop.ts, and plays the other side of its protocol.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'

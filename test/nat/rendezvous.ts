@@ -1,36 +1,44 @@
 // socat and curl against the names of examples/rendezvous. The program that a name leads to is behind a router, and moves to another one
 // while socat talks to it. Then the caller is behind a router too.
 import { once } from 'node:events'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Internet, Machine } from '../support/internet.ts'
+import { LAUNCHER } from '../support/program.ts'
 
 const PORT = 8_100
-const SERVE = new URL('../../examples/rendezvous/serve.ts', import.meta.url).pathname
 const DATAGRAMS = new URL('./datagrams.ts', import.meta.url).pathname
 /** On a machine that is not busy, the session resumes after some seconds. */
 const MOVE_MS = 60_000
 
 /** @throws Error if a packet does not arrive */
 export async function runRendezvous(internet: Internet): Promise<void> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-rendezvous-'))
+  /** Returns the flags with which other machines join this one. */
   const serve = async (machine: Machine, bootstrap: readonly string[] = []) => {
-    const served = internet.start(machine, [SERVE, '--listen', `0.0.0.0:${PORT}`, ...bootstrap])
+    const node = ['--data', join(folder.path, machine.name), '--http', '127.0.0.1:0', '--json', ...bootstrap]
+    const served = internet.start(machine, [
+      LAUNCHER,
+      'serve',
+      'rendezvous',
+      '--address',
+      `0.0.0.0:${PORT}`,
+      ...node
+    ])
     for await (const line of createInterface({ input: served.stdout! })) {
-      const at = line.indexOf('--bootstrap')
-      if (at >= 0)
-        return line
-          .slice(at)
-          .split(' ')
-          .filter((word) => !word.includes('/127.0.0.1/'))
+      if (!line.includes('"started"')) continue
+      const { addresses } = JSON.parse(line) as { addresses: string[] }
+      return addresses.filter((one) => !one.includes('/127.0.0.1/')).flatMap((one) => ['--bootstrap', one])
     }
     throw new Error(`${machine.name}: the program did not start`)
   }
   const first = await internet.server('names-1', 50)
   const second = await internet.server('names-2', 51)
   const home = await internet.home('names-home', await internet.router('names-before', 'full-cone', 161), 50)
-  const bootstrap = (await serve(first)).flatMap((word) =>
-    word === '--bootstrap' ? [] : ['--bootstrap', word]
-  )
+  const bootstrap = await serve(first)
   const caller = await internet.home(
     'names-caller',
     await internet.router('names-router', 'symmetric', 160),

@@ -63,7 +63,7 @@ export async function bench(_input?: string, isShort = false): Promise<WebCacheR
     `proxy_cache_path more keys_zone=pages:1m; upstream site { server ${site}; keepalive ${CLIENTS}; }`
   )
   const halley = `127.0.0.1:${await freePort()}`
-  await startServed(programs, 'web-cache', halley, '--copies', '1', '--site', `127.0.0.1=http://${site}`)
+  await startServed(programs, 'web-cache', halley, '--n', '1', '--site', `127.0.0.1=http://${site}`)
   const ratesOf = async (path: string) => {
     const urlOf = (proxy: string) => `http://${proxy}${path}`
     for (const proxy of [halley, nginx, tuned])

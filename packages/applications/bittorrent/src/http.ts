@@ -1,7 +1,7 @@
 // The HTTP server of the trackers and the pkarr relay. It is open to anybody, so it limits the connections of each address, and their time.
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
+import { createServer, type RequestListener, type Server } from 'node:http'
 import { type AddressInfo, type ListenOptions, Server as TcpServer } from 'node:net'
 import { Shares } from '@halley/membership'
 import { hasDescriptorsFor } from 'halley/internal'
@@ -47,9 +47,11 @@ const listening = new WeakMap<Server, ListenOptions>()
 /** The server does not listen yet. */
 export function createHttpServer(options: HttpServerOptions, listener: RequestListener): Server {
   const { counts, busy, connections = MAX_CONNECTIONS } = options
-  const server = createServer(
+  const server: Server = createServer(
     {
-      IncomingMessage: Request,
+      // Node.js would otherwise not answer clients that always offer HTTP/2, as Java's does.
+      shouldUpgradeCallback: ({ headers }) =>
+        headers.upgrade?.toLowerCase() === 'websocket' && server.listenerCount('upgrade') > 0,
       // Small clients write their requests by hand.
       requireHostHeader: false,
       maxHeaderSize: HEADER_BYTES,
@@ -83,19 +85,6 @@ export function createHttpServer(options: HttpServerOptions, listener: RequestLi
 /** Stops counting a connection towards the server's limit. */
 export function releaseConnection(socket: object): void {
   releases.get(socket)?.()
-}
-
-/** Only a WebSocket counts as an upgrade. Node.js would otherwise not answer clients that always offer HTTP/2, as Java's does. */
-class Request extends IncomingMessage {
-  declare private isOffered: boolean
-
-  get upgrade(): boolean {
-    return this.isOffered && this.headers.upgrade?.toLowerCase() === 'websocket'
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.isOffered = isOffered === true
-  }
 }
 
 /** Takes no more requests, and gives open ones time to finish. */

@@ -2,14 +2,11 @@
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createNode, type HalleyNode } from 'halley'
-import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { assertSkipsPongs } from '../../../../test/support/pings.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
 import { startBittorrent } from '../src/start.ts'
-import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { rawClient } from './mainline/clients.ts'
 import { announcePath, browser, httpGet, percent, textOf, UdpClient } from './tracker/client.ts'
 
@@ -317,18 +314,6 @@ test('gateways', async (t) => {
       await configure({ private: false })
     }
   )
-
-  await t.test('a gateway that ran an earlier version keeps the peers of its objects', async (t) => {
-    const hash = hashOf(9)
-    const code = await readFile(new URL('released/swarm.aso.js', import.meta.url), 'utf8')
-    await new SwarmKeeper(node, { code }).announce(hash, { ip: '192.0.2.1', port: 7001 }, { seed: true })
-    const upgraded = await startBittorrent(alias(node, 'upgraded'), {
-      tracker: '127.0.0.1:0',
-      folder: temporaryFolder(t)
-    })
-    t.after(() => upgraded.stop())
-    await until(async () => (await announce(here, hash, 0)).get('complete') === 1, 'the seed to be copied')
-  })
 })
 
 test('gateways: swarms, keys and connection ids outlast their gateway and its node', async (t) => {

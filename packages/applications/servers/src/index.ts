@@ -1,7 +1,7 @@
-// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use their node only through the public API.
+// @halley/servers: the applications that `halley serve` starts (docs/more/applications.md). They use their node
+// only through the public API.
 import type { Application } from './common/serving.ts'
 
-export { runAlone } from './common/alone.ts'
 export { type Application, helpOf, listen } from './common/serving.ts'
 
 /** Each application is loaded only on demand, because loading compiles its objects. */

@@ -2,6 +2,8 @@
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
+import { once } from 'node:events'
+import { request } from 'node:http'
 import { after, test } from 'node:test'
 import dns from 'dns-packet'
 import { createNode } from 'halley'
@@ -124,4 +126,10 @@ test('If-Modified-Since does not hide a later packet of the same second', async 
   assert.equal((await fetch(url, { headers })).status, 304)
   await put(signed(5_000_001n))
   assert.equal((await fetch(url, { headers })).status, 200)
+})
+
+test('an offer of a WebSocket is ignored', async () => {
+  const headers = { connection: 'upgrade', upgrade: 'websocket' }
+  const [response] = await once(request(publisher().url, { headers, agent: false }).end(), 'response')
+  assert.equal(response.resume().statusCode, 404)
 })

@@ -1,6 +1,5 @@
 // The tracker object in a simulated network, and the keeper in front of it.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
 import type { HalleyError, Value } from 'halley'
@@ -202,29 +201,6 @@ test('swarm object: counts one completed download for a client with two addresse
   await here!.announce(HASH, peer(1), what)
   await here!.announce(HASH, { ip: '2001:db8::1', port: 6881 }, what)
   assert.deepEqual(await here!.scrape(HASH), { seeds: 2, leechers: 0, completed: 1 })
-})
-
-test('swarm object: objects and gateways of the earlier version work together with new ones', async () => {
-  const released = await readFile(new URL('../released/swarm.aso.js', import.meta.url), 'utf8')
-  for (const first of [released, code]) {
-    await using network = await createTestNetwork()
-    const [node, other] = network.nodes
-    const here = new SwarmKeeper(node!, { code: first, now: () => network.time })
-    await here.announce(HASH, peer(1), { event: 'started' })
-    const there = keeperOf(other!, network)
-    for (let times = 0; times < 3; times++) await there.announce(HASH, peer(1), { event: 'completed' })
-    // As gateways of the earlier version put it.
-    const peers = Uint8Array.from(recordOf(knownPeer(peer(2), true), network.time, undefined))
-    await node!.put(KEY, { value: { news: { peers, gone: new Uint8Array(), completed: 1 } }, update: true })
-    await there.announce(HASH, peer(3), { event: 'started' })
-    await there.announce(HASH, peer(3), { event: 'stopped' })
-    await network.advance('2s')
-    assert.deepEqual(await there.scrape(HASH), { seeds: 2, leechers: 0, completed: 2 })
-    assert.deepEqual(
-      names(await there.peers(HASH, REQUESTER, { max: 9, family: 4 })),
-      names([peer(1), peer(2)])
-    )
-  }
 })
 
 test('swarm object: refuses malformed announcements', async () => {

@@ -18,7 +18,7 @@ const TUNE_MS = 5_000
 /** A backup passes gigabytes through short-lived buffers. This spends memory, so that freeing them takes less CPU time. */
 function tuneMemory(): void {
   // V8 would collect the whole heap after every 64 MB of buffers.
-  if (process.versions.v8.startsWith('13.')) setFlagsFromString('--external-memory-accounted-in-global-limit')
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString('--heap-growing-percent=300')
   // glibc keeps twice as much freed memory as the largest block that it has freed, up to 32 MiB. The rest costs page faults again.
   new ArrayBuffer(33_000_000).transfer(0)

@@ -3,8 +3,8 @@
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
+import { type FolderNode, findInFolder, moveFolders, releaseFolder } from '../old-data/archive-folders.ts'
 import type { Archive } from './archive.ts'
-import { type FolderNode, findInFolder, moveFolders, releaseFolder } from './folders.ts'
 import type Repository from './repository.ts'
 import type SharedFile from './shared-file.ts'
 
@@ -56,7 +56,7 @@ export class Catalog {
     }
   }
 
-  /** The upload of a file that is named by its hash. A file of an earlier version is still in its folder (folders.ts). */
+  /** The upload of a file that is named by its hash. It may be in a folder (../old-data). */
   async find(hash: string): Promise<string | undefined> {
     return (await this.#files.of(hash).find()) ?? findInFolder(this.#node, hash)
   }

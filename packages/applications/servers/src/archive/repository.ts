@@ -10,7 +10,7 @@ const PAGE = 500
 export default class Repository {
   /** Hash of the owner's secret. */
   owner = ''
-  /** The repository has all files that an earlier version stored. */
+  /** The repository has adopted all files of its folders. */
   isAdopted = false
 
   create(secret: string) {
@@ -48,7 +48,7 @@ export default class Repository {
     return page.flatMap(({ key }) => this.remove(secret, key))
   }
 
-  /** See folders.ts. */
+  /** See ../old-data/archive-folders.ts. */
   adopt(secret: string, prefix: string, uploads: Record<string, string>, isLast: boolean) {
     this.create(secret)
     if (this.isAdopted) return

@@ -15,7 +15,7 @@ export default class SharedFile {
     return this.upload
   }
 
-  /** Returns the uploads that are no longer needed. @param hadFolder an earlier version had the file for this user */
+  /** Returns the uploads that are no longer needed. @param hadFolder this user had the file in a folder */
   release(secret: string, hadFolder: boolean) {
     if (!comet.rows.get(comet.hash(secret)) && hadFolder) return []
     if (this.upload === undefined) throw new Refusal('NOT_FOUND', 'there is no such file')

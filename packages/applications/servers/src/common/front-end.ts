@@ -5,10 +5,10 @@ import { lookup } from 'node:dns/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
+import { machineAddresses } from '@halley/network/machine'
 import {
   type HalleyError,
   type HalleyNode,
-  machineAddresses,
   type Remote,
   retryOf,
   type Storable,

@@ -1,11 +1,12 @@
-// Defines what an application of `halley serve` is, and runs its HTTP server. The caller, `halley serve` or alone.ts, provides the Halley node.
+// Defines what an application of `halley serve` is, and runs its HTTP server.
 import { once } from 'node:events'
 import { readFileSync, unwatchFile, watchFile } from 'node:fs'
 import { createServer, IncomingMessage, type Server } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import type { ParseArgsConfig, parseArgs } from 'node:util'
-import { type CreateNodeOptions, type HalleyNode, hasDescriptorsFor } from 'halley-dht'
+import { hasDescriptorsFor } from '@halley/network/machine'
+import type { CreateNodeOptions, HalleyNode } from 'halley-dht'
 import { Access } from './access.ts'
 import { proxiesOf } from './forwarded.ts'
 
@@ -87,10 +88,17 @@ export async function listen(
     }
   }
   const listed = proxiesOf(proxies)
-  class Request extends Upgradable {
+  class Request extends IncomingMessage {
     readonly proxies = listed
   }
-  const options = { requestTimeout: 0, keepAliveTimeout: IDLE_MS, IncomingMessage: Request }
+  const options = {
+    requestTimeout: 0,
+    keepAliveTimeout: IDLE_MS,
+    IncomingMessage: Request,
+    // Some clients send `Upgrade: h2c` with each request, and Node.js would give these no answer.
+    shouldUpgradeCallback: ({ headers }: IncomingMessage): boolean =>
+      headers.upgrade?.toLowerCase() === 'websocket' && server.listenerCount('upgrade') > 0
+  }
   const secure = tls && createTlsServer(options)
   const server: Server = secure ?? createServer(options)
   const stop = async (): Promise<void> => {
@@ -135,21 +143,4 @@ export function helpOf({ options = {} }: Application): [string, string][] {
     `--${name}${value ? ` ${value}` : ''}`,
     about
   ])
-}
-
-/**
- * A request that is an upgrade only if it opens a WebSocket. Some clients send `Upgrade: h2c` with each request, and Node.js would give
- * these no answer.
- */
-class Upgradable extends IncomingMessage {
-  declare private isAsked: boolean
-
-  // The parser sets this before it adds the headers, and reads it after them.
-  get upgrade(): boolean {
-    return this.isAsked && /^websocket$/i.test(this.headers.upgrade ?? '')
-  }
-
-  set upgrade(isAsked: boolean | null) {
-    this.isAsked = isAsked === true
-  }
 }

@@ -7,10 +7,10 @@
 // A caller's end or a relay's draws that key. An end that takes up its offer is constructed with the same key, so one key serves both directions.
 //
 // A datagram that would not fit the narrowest path travels in parts, because many paths drop IP fragments. Its parts have consecutive
-// counters, and begin with their index and their number. A greeting has one byte, which says that its sender takes parts. 0.8.0 sends none.
+// counters, and begin with their index and their number.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
-import type { UdpListener } from 'halley-dht'
+import type { UdpListener } from '@halley/network/udp'
 import { LRUCache } from 'lru-cache'
 import { ownAddresses } from '../common/front-end.ts'
 import { serveUdp } from '../common/udp.ts'
@@ -26,7 +26,6 @@ interface Path extends Address {
   readonly until: number
   /** The frame counter of the other end's last greeting. */
   readonly count: number
-  readonly takesParts: boolean
 }
 
 /** A path is given up after so long without a greeting. */
@@ -37,6 +36,7 @@ const ADDRESSES = 4
 const [ID, HEAD, TAG] = [6, 18, 16]
 /** The kinds of frame. The first three are the greetings of a handshake, after which each end knows that the other one hears it. */
 const [HELLO, WELCOME, THANKS, DATA, PART] = [0, 1, 2, 3, 4]
+/** The body of a greeting. Without it, an end of the previous release would not send datagrams in parts. */
 const TAKES_PARTS = Uint8Array.of(1)
 
 /** Every path of IPv6 carries 1,280 bytes, of which the headers of IP and UDP take 48. */
@@ -161,7 +161,7 @@ export class Link {
   send(...body: readonly Uint8Array[]): void {
     const bytes = body.reduce((sum, { length }) => sum + length, 0)
     for (const [id, path] of this.#paths) {
-      if (bytes > BODY_BYTES && path.takesParts) this.#sendInParts(id, path, Buffer.concat(body))
+      if (bytes > BODY_BYTES) this.#sendInParts(id, path, Buffer.concat(body))
       else this.#send(DATA, id, path, body)
     }
   }
@@ -206,9 +206,7 @@ export class Link {
     // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
     const { address, port } = from
-    const takesParts = text.length > 1
-    if (text[0] !== HELLO)
-      this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count, takesParts })
+    if (text[0] !== HELLO) this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
     if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from, [TAKES_PARTS])
   }
 

@@ -5,7 +5,7 @@
 // session. An offer has the addresses and the key for a link. A session is the exchange with one program that sends to the port.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { UdpReceiver } from 'halley-dht'
+import type { UdpReceiver } from '@halley/network/udp'
 import { HttpError } from '../common/http.ts'
 import { serveUdp } from '../common/udp.ts'
 import type { Inbox } from './inbox.ts'

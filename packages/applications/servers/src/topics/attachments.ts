@@ -46,7 +46,7 @@ export class Attachments {
 
   async send(response: ServerResponse, upload: string): Promise<void> {
     if (!(await this.#archive.exists(upload))) throw notFound()
-    // Earlier versions kept no name.
+    // A stored attachment may lack its name.
     const name = (await valueAt<string>(this.#node, keyOf(upload))) ?? 'attachment'
     const size = sizeOf(upload)
     const start = await buffer(await this.#archive.read(upload, 0, Math.min(size, SNIFFED_BYTES)))

@@ -22,7 +22,7 @@ export default class Topic {
   /** The id of the latest message. */
   last = ''
   waiting = 0
-  /** The topic has all messages that an earlier version stored. */
+  /** The topic has adopted all messages of its shelves. */
   isAdopted = false
 
   /** Returns the message's id. @param name cancels the scheduled message of that name */
@@ -57,7 +57,10 @@ export default class Topic {
     return ids.filter((id) => messages.list({ start: id, limit: 1 })[0]?.key === id)
   }
 
-  /** See shelves.ts. A message with a name is a scheduled one. Without a message, all have been adopted. */
+  /**
+   * See ../old-data/topic-shelves.ts. A message with a name is a scheduled one. Without a message, all have
+   * been adopted.
+   */
   adopt(entry?: Entry, name?: string) {
     if (this.isAdopted) return
     if (entry === undefined) this.isAdopted = true

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { Remote } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
-import { moveShelves, type ShelfNode } from './shelves.ts'
+import { moveShelves, type ShelfNode } from '../old-data/topic-shelves.ts'
 import type Topic from './topic.ts'
 import type { Entry } from './topic.ts'
 

@@ -2,6 +2,7 @@
 // A site is a zone with two names: its own, and `ns` below it for the machines that run this server.
 import { once } from 'node:events'
 import { createServer, isIPv4, type Socket } from 'node:net'
+import { hasDescriptorsFor } from '@halley/network/machine'
 import {
   type Answer,
   AUTHORITATIVE_ANSWER,
@@ -13,7 +14,6 @@ import {
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE
 } from 'dns-packet'
-import { hasDescriptorsFor } from 'halley-dht'
 import { serveUdp } from '../common/udp.ts'
 import type { Directory } from './directory.ts'
 

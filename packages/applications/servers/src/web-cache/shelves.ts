@@ -12,7 +12,7 @@ import { type Head, Policy } from './policy.ts'
 /** Larger pages are not kept. */
 export const LARGEST = 8 * 1024 * 1024
 
-/** The largest piece on each shelf. The last one fits into a value of earlier versions of Halley, too. */
+/** The largest piece on each shelf. */
 const PIECES = [6 * 1024, 24 * 1024, 96 * 1024] as const
 /** Each shelf's share of the room. The rest is for heads. */
 const SHARES = [0.1, 0.2, 0.6] as const

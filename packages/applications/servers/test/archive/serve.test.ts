@@ -185,3 +185,10 @@ test('a download whose piece is lost breaks off, and the log names the piece', a
   await assert.rejects(download.arrayBuffer(), /terminated/)
   await until(() => /piece 1 of \S+ cannot be found/.test(program.err))
 })
+
+test('an offer of a WebSocket is ignored', async (t) => {
+  const { url } = await startArchive(t)
+  const headers = { connection: 'upgrade', upgrade: 'websocket' }
+  const [response] = await once(request(url, { headers, agent: false }).end(), 'response')
+  assert.equal(response.resume().statusCode, 200)
+})

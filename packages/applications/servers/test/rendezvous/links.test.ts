@@ -123,17 +123,6 @@ test('no frame has more than 1,232 bytes, and a long datagram arrives whole or n
   }
 })
 
-test('an end of 0.8.0, whose greetings are empty, gets a long datagram in one frame', () => {
-  const { sent, end, give } = endOfLink()
-  const THANKS = 2
-  give(THANKS)
-  end.send(Buffer.alloc(5_000))
-  assert.deepEqual(
-    sent.map(({ length }) => length),
-    [5_035]
-  )
-})
-
 test('parts beyond the limits are dropped', () => {
   const { got, give } = endOfLink()
   const PART = 4

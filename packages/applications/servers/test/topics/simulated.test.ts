@@ -1,29 +1,8 @@
 // Topics in a simulated network: each reader gets each message once, whatever happens to nodes and connections.
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
-import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
-import { type Since, Topics } from '../../src/topics/topics.ts'
-
-const topicsOf = ({ nodes }: TestNetwork) => nodes.map((node) => new Topics(node))
-
-/** Reads a topic in the background. Returns the texts and ids that have come, and stops the reader when the test ends. */
-async function read(t: TestContext, topics: Topics, since: Since, topic = 'news') {
-  const stop = new AbortController()
-  t.after(() => stop.abort())
-  const got: { texts: string[]; ids: string[] } = { texts: [], ids: [] }
-  const news = topics.read(topic, since, stop.signal)
-  const take = ({ entries }: { entries: readonly { id: string; text: string }[] }) => {
-    got.texts.push(...entries.map(({ text }) => text))
-    got.ids.push(...entries.map(({ id }) => id))
-  }
-  const first = await news.next()
-  assert(!first.done)
-  take(first.value)
-  void (async () => {
-    for await (const more of news) take(more)
-  })()
-  return got
-}
+import { test } from 'node:test'
+import { createTestNetwork } from 'halley-dht/testing'
+import { read, topicsOf } from './readers.ts'
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => `${from + at}`)
 
@@ -106,35 +85,4 @@ test('during a split only the larger side publishes, and readers on the smaller 
   network.heal()
   await network.advance('20s')
   for (const { texts } of readers) assert.deepEqual(texts, ['before', ...numbers(0, 50)])
-})
-
-test('the messages that earlier versions have stored or scheduled are there once, with their ids', async (t) => {
-  await using network = await createTestNetwork({ nodes: 3 })
-  const node = network.nodes[0]!
-  const idOf = (ago: number, drawn: string) =>
-    (network.time - ago).toString(36).padStart(8, '0') + drawn.repeat(8)
-  const entries = [...'abcd'].map((text, at) => ({
-    id: idOf(9_000 - at, text),
-    text: text === 'c' ? '' : text
-  }))
-  await node.put('topics/shelf/1', {
-    value: { entries: entries.slice(0, 1), shelves: ['topics/shelf/expired'] }
-  })
-  await node.put('topics/shelf/2', { value: { entries: entries.slice(1, 2), shelves: ['topics/shelf/1'] } })
-  for (const drawn of 'cef') await node.put(`topics/later/news/${drawn.repeat(8)}`, { value: drawn })
-  const later = [...'ef'].map((name) => ({ at: network.time + 60_000, drawn: name.repeat(8), name }))
-  await node.put('topics/topic/news', {
-    code: 'export default { onUpdate({ cancel }) { this.later = this.later.filter(({ name }) => name !== cancel) } }',
-    value: { entries: entries.slice(2), shelves: ['topics/shelf/2'], later }
-  })
-  const [first, second, third] = topicsOf(network)
-  const [all, since] = await Promise.all([read(t, first!, 'all'), read(t, second!, [entries[1]!.id])])
-  assert.deepEqual(
-    all.ids,
-    entries.map(({ id }) => id)
-  )
-  await first!.publish('news', 'instead of f', { name: 'f' })
-  await network.advance('70s')
-  assert.deepEqual(since.texts, ['c', 'd', 'instead of f', 'e'])
-  assert.deepEqual((await read(t, third!, 'all')).texts, ['a', 'b', ...since.texts])
 })

@@ -22,7 +22,6 @@ import {
   readCode,
   type Target,
   type Terminal,
-  unless,
   withQuery
 } from '@halley/cli-kit'
 import { ModelError, showDuration, trimPasted, unlessInvalid } from '@halley/model'
@@ -347,11 +346,7 @@ async function readList(file: string, list: HashList): Promise<void> {
 }
 
 async function request<Body = Reply['body']>(target: Target, { path, ...rest }: ApiRequest): Promise<Body> {
-  const apiRequest = { ...rest, path: `/v1/tracker${path}` }
-  const reply = await ask<Body>(target, apiRequest).catch(unless('ROUTE_UNKNOWN'))
-  if (reply !== undefined) return reply.body
-  const message = `the node at ${target.node} runs a version without these commands; update it`
-  throw new CliError('TRACKER_ABSENT', message)
+  return (await ask<Body>(target, { ...rest, path: `/v1/tracker${path}` })).body
 }
 
 async function overviewOf(target: Target): Promise<Overview> {

@@ -3,8 +3,8 @@
 // uses the topic. The old values expire by themselves.
 import type { HalleyNode, Remote } from 'halley-dht'
 import { retried, valueAt } from '../common/front-end.ts'
-import type Topic from './topic.ts'
-import type { Entry } from './topic.ts'
+import type Topic from '../topics/topic.ts'
+import type { Entry } from '../topics/topic.ts'
 
 export type ShelfNode = Pick<HalleyNode, 'get' | 'put'>
 

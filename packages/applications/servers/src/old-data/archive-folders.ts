@@ -3,9 +3,9 @@
 // A plain file, which is named by its hash, stays in its folder until its owner deletes it.
 import { createHash } from 'node:crypto'
 import { HalleyError, type HalleyNode, type Remote } from 'halley-dht'
+import { each } from '../archive/archive.ts'
+import type Repository from '../archive/repository.ts'
 import { retried, valueAt } from '../common/front-end.ts'
-import { each } from './archive.ts'
-import type Repository from './repository.ts'
 
 export type FolderNode = Pick<HalleyNode, 'get' | 'delete'>
 
