@@ -116,9 +116,11 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   }
   const [a, b] = ['61'.repeat(20), '62'.repeat(20)]
   const many = Array.from({ length: 12_000 }, (_, at) => at.toString(16).padStart(40, '0'))
-  await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`, 'utf16le')
+  await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`)
   assert.match(await tracker('allow', '--file', list, '--replace'), /12,001 torrents\n.*--allowed-only on/)
-  await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`, 'latin1')
+  await writeFile(list, `${b} Amélie\n`, 'latin1')
+  assert.match((await halley('tracker', 'allow', '--file', list)).err, /list.txt is not UTF-8; save it/)
+  await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`)
   const refused = await halley('tracker', 'allow', '--file', list, '--replace')
   assert.match(`${refused.code} ${refused.err}`, /^1 .*list.txt: line 2 .*nothing was changed/)
   await writeFile(join(folder, 'empty'), '')

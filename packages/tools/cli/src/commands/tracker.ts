@@ -12,6 +12,8 @@ import {
   durationArgument,
   grouped,
   inputName,
+  invalidInput,
+  isNotText,
   linesOf,
   type NodeOptions,
   outputDrained,
@@ -335,10 +337,9 @@ function addWord(list: HashList, word: string): boolean {
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
 async function readList(file: string, list: HashList): Promise<void> {
   try {
-    // Only the start of a line counts, so a comment may be in any encoding.
-    for await (const line of linesOf(bytesOf(file), { isLenient: true }))
-      for (const part of line.split('\r')) list.add(part)
+    for await (const line of linesOf(bytesOf(file))) for (const part of line.split('\r')) list.add(part)
   } catch (error) {
+    if (isNotText(error)) throw invalidInput(file, 'is not UTF-8; save it as UTF-8. Nothing was changed')
     if (!(error instanceof ModelError)) throw error
     const message = `${inputName(file)}: ${printableLine(error.message)}; nothing was changed`
     throw new CliError('FILE_INVALID', message, { file, ...error.details })
