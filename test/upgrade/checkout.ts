@@ -2,17 +2,8 @@
 //
 //   node test/upgrade/checkout.ts COMMIT FOLDER      for the commands that record what a release does
 import { execFile, spawnSync } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync
-} from 'node:fs'
-import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 
@@ -28,59 +19,27 @@ interface Locked {
   readonly integrity?: string
 }
 
+/**
+ * Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
+ * A release's own install script is left out, because it may download a Node.
+ */
+const NPM_CI = ['ci', '--ignore-scripts', '--no-audit', '--prefer-offline', '--fetch-timeout=60000']
+
 const run = promisify(execFile)
 
 /** @throws Error that says what is missing */
 export async function checkOut(name: string, folder: string, signal?: AbortSignal): Promise<void> {
-  await extract(name, [], folder, signal)
-  await install(folder, signal)
-}
-
-/** Makes a copy of this checkout, in which the files that match the pathspecs are those of the release. Returns those files. */
-export async function graftOn(name: string, pathspecs: readonly string[], folder: string): Promise<string[]> {
-  await extract(name, pathspecs, folder)
-  const released = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, '/'))
-  const list = (...words: readonly string[]) =>
-    new Set(git('ls-files', '-z', '--cached', '--others', '--exclude-standard', ...words)?.split('\0'))
-  for (const file of list().difference(list(...pathspecs)))
-    if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(folder, file))
-  await install(folder)
-  // The manual runs these commands with npx.
-  cpSync(join(ROOT, 'node_modules/.bin'), join(folder, 'node_modules/.bin'), {
-    recursive: true,
-    verbatimSymlinks: true,
-    filter: (path) => basename(path) !== 'node'
-  })
-  return released
-}
-
-async function extract(
-  name: string,
-  pathspecs: readonly string[],
-  folder: string,
-  signal?: AbortSignal
-): Promise<void> {
+  const options = { cwd: folder, signal }
   const files = join(folder, 'files.tar')
   mkdirSync(folder, { recursive: true })
-  await run('git', ['archive', '--output', files, commitOf(name), ...pathspecs], { cwd: ROOT, signal })
-  await run('tar', ['xf', files], { cwd: folder, signal })
+  await run('git', ['archive', '--output', files, commitOf(name)], { cwd: ROOT, signal })
+  await run('tar', ['xf', files], options)
   rmSync(files)
+  if (!linkPackages(folder)) await run('npm', NPM_CI, { ...options, shell: process.platform === 'win32' })
+  await run(process.execPath, ['build.js', '--sources'], options)
 }
 
-async function install(folder: string, signal?: AbortSignal): Promise<void> {
-  const options = { cwd: folder, signal }
-  if (linkPackages(folder)) {
-    await run(process.execPath, ['build.js', '--sources'], options)
-    return
-  }
-  // Most packages are in npm's cache, from this checkout. Other fetches fail after a minute instead of hanging.
-  const flags = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline', '--fetch-timeout=60000']
-  await run('npm', ['ci', ...flags], { ...options, shell: process.platform === 'win32' })
-}
-
-/** The folder of one of a checkout's own packages, such as `halley` or `@halley/cli`. Releases keep them in different places. */
+/** The folder of one of a checkout's own packages, such as `halley`. Releases keep them in different places. */
 export function packageIn(checkout: string, name: string): string {
   return realpathSync(join(checkout, 'node_modules', name))
 }
@@ -100,7 +59,7 @@ function linkPackages(folder: string): boolean {
     return false
   for (const [path, { link, resolved = '' }] of wanted) {
     const target = link ? join(folder, resolved) : join(ROOT, path)
-    // Packages for other systems are not installed, and a nested package comes with the one that contains it.
+    // Packages for other systems are not installed, and a nested package comes with its parent.
     if (!existsSync(target) || existsSync(join(folder, path))) continue
     const parent = dirname(join(folder, path))
     mkdirSync(parent, { recursive: true })
@@ -136,7 +95,7 @@ function commitOf(name: string): string {
   throw new Error(`there is no commit ${name} here; ${why}`)
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const [commit, folder] = process.argv.slice(2)
   if (commit === undefined || folder === undefined) throw new Error('usage: checkout.ts COMMIT FOLDER')
   await checkOut(commit, resolve(folder))

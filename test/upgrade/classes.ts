@@ -35,6 +35,11 @@ export class Classes {
     }
   }
 
+  /** Calls all instances, which must have their counts. */
+  async check(): Promise<void> {
+    for (const key of [...this.#counts.keys()]) await this.#add(key)
+  }
+
   async #add(key: string): Promise<void> {
     const network = this.#network
     const { value } = await network.succeed(0, 'POST', `classes/${key}/add`, [])

@@ -41,6 +41,11 @@ export class Ledger {
       network.expect('the next entry of the ledger', value, ++this.#count)
       await pace.pause(100)
     }
+    await this.check()
+  }
+
+  async check(): Promise<void> {
+    const network = this.#network
     for (const id of ['main', 'copy']) {
       let found: unknown
       const isComplete = async () => {

@@ -1,5 +1,6 @@
 // A rolling upgrade from the previous release. Its five nodes are replaced with current ones, one at a time
 // and under load. Every second node is killed, and the others are stopped. No acknowledged write may be lost.
+// At the end, the previous release opens the same folders again, and must have everything too.
 //
 //   node test/upgrade/main.ts [--placement xor|ring]
 import { once } from 'node:events'
@@ -86,6 +87,15 @@ async function upgrade(processes: Processes, placement: string, signal: AbortSig
   await Promise.all([working, booking, running])
   begin('all is read at every node')
   await clients.check()
+
+  begin('all nodes go back, and all is read again')
+  const waiting = await runs.start('declared')
+  await network.replaceAll(launcherIn(checkout))
+  await clients.check()
+  await ledger.check()
+  await classes.check()
+  await runs.finish(waiting)
+  await network.expectAllUnderstood()
   clients.end()
 
   const total = totalOf(clients.tallies)

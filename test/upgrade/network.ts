@@ -85,6 +85,19 @@ export class Network {
 
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
   async replace(name: string, launcher: string, how: 'stop' | 'kill'): Promise<void> {
+    await this.#stop(name, how)
+    await this.#start(name, launcher)
+    await this.#healthy([name])
+  }
+
+  /** Stops all nodes, and then starts them with another version. */
+  async replaceAll(launcher: string): Promise<void> {
+    await Promise.all(NAMES.map((name) => this.#stop(name, 'stop')))
+    for (const name of NAMES) await this.#start(name, launcher)
+    await this.#healthy(NAMES)
+  }
+
+  async #stop(name: string, how: 'stop' | 'kill'): Promise<void> {
     const { up } = this.#place(name)
     assert.ok(up !== undefined, `${name} is not up`)
     if (how === 'kill') await this.#processes.kill(up)
@@ -93,8 +106,6 @@ export class Network {
       if (code !== 0) this.faults.push(`${name} ended with ${code}: ${this.#place(name).said}`)
     }
     this.#place(name).up = undefined
-    await this.#start(name, launcher)
-    await this.#healthy([name])
   }
 
   expect(what: string, found: unknown, expected: unknown): void {

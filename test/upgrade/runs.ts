@@ -56,13 +56,13 @@ export class Runs {
 
   /** Makes runs until `pace` ends, and checks their results. */
   async work(pace: Pace): Promise<void> {
-    const startAll = () => Promise.all(NAMES.map((name) => this.#start(name)))
+    const startAll = () => Promise.all(NAMES.map((name) => this.start(name)))
     const [patient, unwanted] = [await startAll(), await startAll()]
     while (!pace.isOver) {
-      for (const path of await startAll()) await this.#finish(path)
+      for (const path of await startAll()) await this.finish(path)
       await pace.pause(400)
     }
-    for (const path of patient) await this.#finish(path)
+    for (const path of patient) await this.finish(path)
     for (const path of unwanted) await this.#cancel(path)
   }
 
@@ -71,13 +71,14 @@ export class Runs {
     return this.#count
   }
 
-  async #start(name: string): Promise<string> {
+  /** Starts a run, which waits for `finish`. Returns its path. */
+  async start(name: string): Promise<string> {
     const path = `workflows/${name}/${++this.#count}`
     await this.#network.succeed('any', 'POST', path, [])
     return path
   }
 
-  async #finish(path: string): Promise<void> {
+  async finish(path: string): Promise<void> {
     const network = this.#network
     await network.succeed('any', 'POST', `${path}/signals/go`, { path })
     const { result } = await this.#reached(path, 'completed')

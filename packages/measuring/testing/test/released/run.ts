@@ -56,7 +56,7 @@ export async function start(create: typeof createTestNetwork) {
   return { network, run }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const [checkout = '', commit] = process.argv.slice(2)
   const load = (name: string) => import(pathToFileURL(join(checkout, `dist/${name}.js`)).href)
   const { network, run } = await start((await load('testing')).createTestNetwork)
