@@ -67,7 +67,7 @@ import type { Counters } from './counters.ts'
 import type { SendDirectly } from './direct.ts'
 import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
-import { checkGuards, warnAuthor } from './guards.ts'
+import { checkOptions, warnAuthor } from './guards.ts'
 import type {
   CallOptions,
   CallResult,
@@ -215,6 +215,7 @@ export class Client {
   /** @param ownerProof for a write of the catalog of classes, or of the releases. It is not among the options, so that only @halley/classes can pass it */
   async put(key: string, options: PutOptions, ownerProof?: string): Promise<WriteResult> {
     this.#counters.add('puts')
+    checkOptions('put', options)
     const request = checked(() => this.#claimed(this.#putRequest(key, options), options))
     const proven = typeof ownerProof === 'string' ? { ...request, ownerProof } : request
     return toWriteResult(request.key, await this.#send(proven, options))
@@ -222,6 +223,7 @@ export class Client {
 
   async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {
     this.#counters.add('puts')
+    checkOptions('set', options)
     const request = checked(() => {
       const { ttl, ...others } = options
       const put = this.#putRequest(key, { ...(ttl === 'keep' ? others : options), value })
@@ -240,6 +242,7 @@ export class Client {
 
   async deploy(key: string, { dryRun = false, ...options }: DeployOptions): Promise<WriteResult> {
     this.#counters.add('puts')
+    checkOptions('deploy', options)
     const request = checked(() => {
       checkCode(options.code, this.#limits)
       const put = this.#putRequest(key, options)
@@ -262,7 +265,6 @@ export class Client {
   #putRequest(name: string, options: PutOptions): PutRequest {
     const key = this.#key(name)
     const { code, signature, value, context, n, r, w, ttl, pin, ownedBy, update, ...conditions } = options
-    checkGuards(conditions, 'dryRun')
     if (code === undefined && value === undefined)
       throw invalidRequest('a put needs code, or a value, or both')
     if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
@@ -300,7 +302,7 @@ export class Client {
   ): Promise<CallResult> {
     this.#counters.add('methodCalls')
     const { request, waitMs } = checked(() => {
-      checkGuards(options, 'ownedBy')
+      checkOptions('call', options)
       return {
         request: { op: 'call' as const, key: this.#key(key), payload, instance },
         waitMs: options.wait === undefined ? undefined : checkedWaitMs(options.wait)
@@ -320,7 +322,7 @@ export class Client {
     instance?: InstanceTerms
   ): Promise<GetResult> {
     this.#counters.add('gets')
-    checkGuards(options)
+    checkOptions('get', options)
     const request = checked(() => ({
       op: 'get' as const,
       key: this.#key(key),
@@ -344,7 +346,7 @@ export class Client {
     instance?: InstanceTerms
   ): AsyncGenerator<Change, void, void> {
     this.#counters.add('watches')
-    checkGuards(others)
+    checkOptions('watch', others)
     const request = checked(() => {
       // A watched method changes nothing, not even for its first result.
       const extra = instance && { instance, watching: true as const }
@@ -450,7 +452,7 @@ export class Client {
     { payload, context, pin, ownedBy, ...options }: DeleteOptions = {}
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
-    checkGuards(options, 'dryRun')
+    checkOptions('delete', options)
     const request = checked(() => ({
       op: 'delete' as const,
       key: this.#key(key),

@@ -1,55 +1,53 @@
-// Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
-// method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
-import { conditionWarnings, warnOnce } from '@halley/model/spelling'
+// Refuses the options that a method does not have. An untyped program may misspell a condition such as
+// `ifMatch`, or pass it to a method that lacks it. If that were ignored, the request would run unrestricted.
+import { type OptionNames, unknownOption, warnOnce } from '@halley/model/spelling'
 import { invalidRequest } from './errors.ts'
-import type { PutOptions } from './options.ts'
+import type {
+  CallOptions,
+  DeleteOptions,
+  DeployOptions,
+  GetOptions,
+  PutOptions,
+  SetOptions
+} from './options.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
-const GUARDS = [
-  'pin',
-  'ownedBy',
-  'update',
-  'ifAbsent',
-  'ifMatch',
-  'ifNoneMatch',
-  'dryRun',
-  'idempotencyKey',
-  'user',
-  'jwt',
-  'actAs'
-]
+const USER = { address: true, user: true, proof: true, jwt: true, actAs: true } as const
+const RETRIES = { idempotencyKey: true, idempotencyScope: true, elapsedMs: true } as const
+const ASKED = { ...USER, ...RETRIES, requestId: true, traced: true, signal: true } as const
+const EXPECTED = { ...ASKED, pin: true, ownedBy: true } as const
+const CONDITIONAL = { ...EXPECTED, ifMatch: true, ifNoneMatch: true } as const
+const OWNER = { ownerKey: true, ownerProof: true, owned: true, handTo: true, adopt: true } as const
+const WRITE = { ...CONDITIONAL, ...OWNER, update: true, ifAbsent: true } as const
+const CODE = { code: true, signature: true } as const
+const SET = { ...WRITE, n: true, r: true, w: true, ttl: true } as const
+const CALL = { ...ASKED, wait: true, isVisitor: true, after: true, onWaiting: true } as const
 
-/** The gateway passes these options with most requests, so they skip the check. */
-const HARMLESS = new Set([
-  'address',
-  'requestId',
-  'traced',
-  'idempotencyKey',
-  'idempotencyScope',
-  'elapsedMs',
-  'after'
-])
-
-const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
-
-/** Prints warnings about the code of a put, unless it has an address. It is then a remote client's, which gets them in the response. */
-export function warnAuthor({ address }: PutOptions, warnings: readonly string[]): void {
-  if (address === undefined) warn(warnings)
+const METHODS = {
+  put: { ...SET, ...CODE, value: true, context: true } satisfies OptionNames<PutOptions>,
+  set: SET satisfies OptionNames<SetOptions>,
+  deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<DeployOptions>,
+  get: { ...EXPECTED, payload: true, wait: true, ownCopy: true } satisfies OptionNames<GetOptions>,
+  delete: { ...CONDITIONAL, payload: true, context: true } satisfies OptionNames<DeleteOptions>,
+  call: CALL satisfies OptionNames<CallOptions>,
+  query: { ...ASKED, isVisitor: true },
+  // The options of an instance apply to its calls and to its watches.
+  watch: { ...CALL, ...EXPECTED, payload: true, authorizeRun: true }
 }
 
-/**
- * @param lacking the guards that the calling method does not support.
- * @throws HalleyError REQUEST_INVALID
- */
-export function checkGuards(options: object, ...lacking: string[]): void {
-  for (const name in options) {
-    if (HARMLESS.has(name) || !Object.hasOwn(options, name)) continue
-    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, ''))
-    const value = (options as Record<string, unknown>)[name]
-    if (value === undefined || value === false) continue
-    if (guard === undefined) warn(conditionWarnings(name))
-    else if (lacking.includes(guard)) throw invalidRequest(`this method has no option "${guard}"`)
-    else if (name !== guard) throw invalidRequest(`the option "${name}" is spelt "${guard}"`)
-  }
+/** @throws HalleyError REQUEST_INVALID */
+export function checkOptions(method: keyof typeof METHODS, options: object): void {
+  refuseUnknown(method, options, METHODS[method])
+}
+
+/** @throws HalleyError REQUEST_INVALID */
+export function refuseUnknown(owner: string, options: object, known: object): void {
+  const fault = unknownOption(owner, options, known)
+  if (fault !== undefined) throw invalidRequest(fault)
+}
+
+/** Prints warnings about the code of a put. A remote client, which has an address, gets them in the response. */
+export function warnAuthor({ address }: PutOptions, warnings: readonly string[]): void {
+  if (address === undefined) warn(warnings)
 }

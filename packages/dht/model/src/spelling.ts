@@ -1,4 +1,4 @@
-// Finds misspelled options and handlers, and suggests the name that was meant. They cause warnings, not errors, because earlier releases of Halley accepted them.
+// Finds misspelled options and handlers, and suggests the name that was meant.
 //
 // This file imports nothing, because the client for browsers uses it.
 
@@ -22,16 +22,6 @@ export function isNearMiss(typed: string, name: string): boolean {
   const [from, to] = [plain(typed), plain(name)]
   const slips = to.length < 4 ? 0 : to.length < 9 ? 1 : 2
   return Math.abs(from.length - to.length) <= slips && editDistance(from, to) <= slips
-}
-
-/** Options that guard a write: if one is misspelled, the write happens although it should not. None of them resembles an ordinary word. */
-const CONDITIONS = ['ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey']
-
-/** A warning if `name` is a near miss of a write's condition. Every request passes here, so the first letters rule out most names. */
-export function conditionWarnings(name: string): string[] {
-  const meant = /^(if|dr|id)/i.test(name) && CONDITIONS.find((condition) => isNearMiss(name, condition))
-  if (!meant || meant === name) return []
-  return [`there is no option ${quoted(name)}, so the request runs without it; write "${meant}"`]
 }
 
 export const HANDLERS = [
@@ -80,47 +70,26 @@ function resembledHandler(name: string): string | undefined {
   return /^(?:on|select)/i.test(name) ? HANDLERS.find((handler) => isNearMiss(name, handler)) : undefined
 }
 
-/** A security option, such as `secret`, that is not set. */
-export interface Protection {
-  /** What flags, settings files and other libraries call it. Near misses of these count too. */
-  readonly names: readonly string[]
-  /** What would happen without it, and what to write. */
-  readonly danger: string
-}
-
 /**
- * A warning for each unknown option. It quotes no value, because that may be a secret.
- * @param missing the security options that are not set. If an unknown option resembles one, also when nested as in { network: { secret } }, its warning
- * states the danger
+ * Names the first option that is not `known`, and the nearest one that is. An option that is undefined counts
+ * as absent. No value is quoted, because it may be a secret.
  */
-export function optionWarnings(
-  owner: string,
-  options: object,
-  known: object,
-  missing: readonly Protection[] = []
-): string[] {
-  if (typeof options !== 'object')
-    return [`${owner} takes an object with options, and ignores a ${typeof options}`]
-  // An option that is undefined counts as absent.
-  const given = Object.entries(options).filter(([, value]) => value !== undefined)
-  const unknown = given.filter(([name]) => !Object.hasOwn(known, name))
-  return unknown.map(([name, value]) => {
-    const withNested = Object.entries({ [name]: value, ...(value?.constructor === Object && value) })
-    const turnedOn = withNested.filter(([, setting]) => (setting ?? false) !== false)
-    const protection = missing.find(({ names }) =>
-      turnedOn.some(([typed]) => names.some((meant) => isNearMiss(typed, meant)))
-    )
-    return protection === undefined
-      ? `${owner} has no option ${quoted(name)}, and ignores it; the nearest one is "${nearestName(name, Object.keys(known))}"`
-      : `${owner} has no option ${quoted(name)}, so ${protection.danger}`
-  })
+export function unknownOption(owner: string, options: object, known: object): string | undefined {
+  if (typeof options !== 'object') return `${owner} takes an object with options, not a ${typeof options}`
+  for (const name in options) {
+    if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue
+    if (Reflect.get(options, name) === undefined) continue
+    const nearest = nearestName(name, Object.keys(known))
+    return `${owner} has no option ${quoted(name)}; the nearest one is "${nearest}"`
+  }
+  return undefined
 }
 
 function quoted(name: string): string {
   return JSON.stringify(name.slice(0, NAME_CHARACTERS))
 }
 
-/** The cap on distinct warnings, so that a program that generates option names fills neither the console nor the memory. */
+/** The cap on distinct warnings, so that a program that generates code fills neither the console nor the memory. */
 const MAX_WARNINGS = 100
 
 /** A function that prints each warning for the author of a program only once. */

@@ -1,8 +1,8 @@
-// Near misses of names, and the warnings for unknown options.
+// Near misses of names, and the message about unknown options.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { conditionWarnings, isNearMiss, nearestName, optionWarnings, warnOnce } from '../src/spelling.ts'
+import { isNearMiss, nearestName, unknownOption, warnOnce } from '../src/spelling.ts'
 
 test('a name with one letter dropped, doubled or swapped is a near miss, and is nearest to the original', async () => {
   const names = ['secrets', 'bootstrap', 'placement', 'tokens', 'revokedKeys', 'listen']
@@ -17,19 +17,19 @@ test('a name with one letter dropped, doubled or swapped is a near miss, and is 
   await fc.assert(slips, { seed: 1 })
 })
 
-test('a misspelt condition of a write gets one warning, and an ordinary word none', () => {
+test('a warning is printed once', () => {
   const lines: string[] = []
   const warn = warnOnce((line) => lines.push(line))
-  for (const name of ['ifMach', 'dryRn', 'ifMach', 'ifMatch', 'id', 'drain', 'draft', 'identity', 'iframe'])
-    warn(conditionWarnings(name))
-  assert.deepEqual(
-    lines.map((line) => /write "(\w+)"/.exec(line)?.[1]),
-    ['ifMatch', 'dryRun']
-  )
+  for (const warning of ['one', 'two', 'one']) warn([warning])
+  assert.deepEqual(lines, ['halley: one', 'halley: two'])
 })
 
-test('an option that is undefined gets no warning, and a huge name a short one', () => {
-  const warnings = optionWarnings('f', { absent: undefined, ['x'.repeat(1e6)]: 1 }, { known: true })
-  assert.equal(warnings.length, 1)
-  assert.ok(warnings[0]!.length < 200)
+test('an option that is undefined is absent, and a huge name gets a short message', () => {
+  const known = { known: true }
+  assert.equal(unknownOption('f', { absent: undefined, known: 1 }, known), undefined)
+  assert.match(
+    unknownOption('f', { ['x'.repeat(1e6)]: 1 }, known) ?? '',
+    /^f has no option "x{64}"; .*"known"$/
+  )
+  assert.equal(unknownOption('f', 'text' as never, known), 'f takes an object with options, not a string')
 })

@@ -14,7 +14,7 @@ import { Hedging } from './hedging.ts'
 import { Instances } from './instances.ts'
 import { JWTS, type JwtSource, Jwts } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
-import { warnOfUnknown } from './limits.ts'
+import { checkOptions, refuseUnknown } from './limits.ts'
 import type { Memory } from './owned/memory.ts'
 import { OwnedKeys } from './owned/owned-keys.ts'
 import { gatewaySource } from './owned/source.ts'
@@ -55,10 +55,10 @@ const OPTION_NAMES: OptionNames<ClientOptions> = {
 
 /**
  * Creates a [client](../build/client.md) of the nodes in `nodes`.
- * @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address
+ * @throws HalleyError REQUEST_INVALID for an unknown option, or if an entry of `nodes` is not an address
  */
 export function createClient(options: ClientOptions = {}): Client {
-  warnOfUnknown('createClient', options, OPTION_NAMES)
+  refuseUnknown('createClient', options, OPTION_NAMES)
   return new Client(options)
 }
 
@@ -145,8 +145,10 @@ export class Client extends KeySpace {
   workflow<W extends Workflow = AnyWorkflow>(
     name: string,
     id: string,
-    { signal }: Pick<ObjectOptions, 'signal'> = {}
+    options: Pick<ObjectOptions, 'signal'> = {}
   ): Run<W> {
+    checkOptions('workflow', options)
+    const { signal } = options
     return runOf(this.object<RunMethods>(name, id, signal && { signal }), {
       error: ({ code, message, ...place }) => new HalleyError(code, message, place),
       signal

@@ -7,7 +7,7 @@ import { Numbering } from '@halley/model/sessions'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH, QUERIES_PATH, type Reply, withQuery } from './connection.ts'
 import { decoded, HalleyError, invalidAnswer } from './errors.ts'
-import { checkGuards, checkKey } from './limits.ts'
+import { checkKey, checkOptions } from './limits.ts'
 import type { ObjectOptions, QueryOptions } from './types.ts'
 import { randomId } from './user.ts'
 import { fromJson, toJson } from './values.ts'
@@ -29,7 +29,7 @@ export class Instances {
   }
 
   object<T>(name: string, id: string, options: ObjectOptions): Remote<T> {
-    checkGuards(options, 'call')
+    checkOptions('object', options)
     return remote(
       {
         call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
@@ -40,7 +40,7 @@ export class Instances {
   }
 
   queries<Class>(name: string, options: QueryOptions): RemoteQueries<Class> {
-    checkGuards(options, 'call')
+    checkOptions('queries', options)
     const { signal } = options
     return remote(
       {

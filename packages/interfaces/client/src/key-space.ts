@@ -7,7 +7,7 @@ import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
-import { checkCode, checkGuards, checkKey, warnOfCode } from './limits.ts'
+import { checkCode, checkKey, checkOptions, warnOfCode } from './limits.ts'
 import type {
   Change,
   DeleteOptions,
@@ -51,7 +51,7 @@ export class KeySpace {
 
   /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
   async get<T = Value, P = Value>(key: string, options: GetOptions<Sent<P>> = {}): Promise<GetResult<T>> {
-    checkGuards(options, 'get')
+    checkOptions('get', options)
     const { pin, ownedBy, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
     const ownCopy = options.ownCopy === true || undefined
@@ -100,7 +100,7 @@ export class KeySpace {
     options: WatchOptions<Sent<P>> = {}
   ): AsyncIterableIterator<Change<T>, void> {
     const request = () => {
-      checkGuards(options, 'get')
+      checkOptions('watch', options)
       const { pin, ownedBy } = options
       const payload = payloadOf(options)
       const path = this.#pathOf(key, { payload, ownedBy }, '/watch')
@@ -115,17 +115,20 @@ export class KeySpace {
   }
 
   /** Stores a value, or an object with code. */
-  put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult> {
+  async put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult> {
+    checkOptions('put', options)
     return this.#store(key, options)
   }
 
   /** Sets a value, whatever was there before. The `onUpdate` of an object with code decides, as for a put. */
-  set<T = Value>(key: string, value: Sent<T>, options: SetOptions = {}): Promise<WriteResult> {
+  async set<T = Value>(key: string, value: Sent<T>, options: SetOptions = {}): Promise<WriteResult> {
+    checkOptions('set', options)
     return this.#store(key, { ...options, value }, 'set')
   }
 
   /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the scope `operate`. */
-  deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
+  async deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
+    checkOptions('deploy', options)
     return this.#store(key, options, dryRun ? 'rehearse' : 'deploy')
   }
 
@@ -139,11 +142,12 @@ export class KeySpace {
    * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
    * not known whether the value was written
    */
-  update<T = Value>(
+  async update<T = Value>(
     key: string,
     change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
     options: UpdateOptions = {}
   ): Promise<Updated<T>> {
+    checkOptions('update', options)
     const { signal } = options
     const object: KeyOperations<T> = {
       get: () => this.get<T>(key, signal && { signal }),
@@ -163,7 +167,7 @@ export class KeySpace {
       readonly found: boolean
     }
   > {
-    checkGuards(options, 'delete')
+    checkOptions('delete', options)
     const { context, pin, ownedBy, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
     // The conditions of the write. They go into the headers, and the signature covers them too.

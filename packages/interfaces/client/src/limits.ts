@@ -1,7 +1,9 @@
 // Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import { conditionWarnings, optionWarnings, warnOnce } from '@halley/model/spelling'
+import type { RoomOptions } from '@halley/aso/room'
+import { type OptionNames, unknownOption, warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
+import type * as Types from './types.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
@@ -47,27 +49,41 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
     })
 }
 
-/**
- * For each operation: a pattern for options that would restrict a request, in any spelling, and those that the operation supports. Nodes
- * check the options of puts.
- */
-const GUARDS = {
-  get: { like: /^(pin|owned.?by|user|jwt|idempotency.?key)$/i, own: ['pin', 'ownedBy'] },
-  call: { like: /^(pin|owned.?by|user|jwt|act.?as|idempotency.?key)$/i, own: [] as string[] },
-  delete: {
-    like: /^(pin|owned.?by|user|jwt|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
-    own: ['pin', 'ownedBy', 'ifMatch', 'ifNoneMatch']
-  }
+const EXPECTED = { signal: true, pin: true, ownedBy: true } as const
+const CONDITIONAL = { ...EXPECTED, repeatable: true, ifMatch: true, ifNoneMatch: true } as const
+const WRITE = { ...CONDITIONAL, update: true, ifAbsent: true } as const
+const CODE = { code: true, signature: true, ownerKey: true, owned: true, handTo: true, adopt: true } as const
+const KEPT = { n: true, r: true, w: true, ttl: true } as const
+
+const METHODS = {
+  get: {
+    ...EXPECTED,
+    repeatable: true,
+    payload: true,
+    wait: true,
+    ownCopy: true
+  } satisfies OptionNames<Types.GetOptions>,
+  watch: { ...EXPECTED, payload: true } satisfies OptionNames<Types.WatchOptions>,
+  put: { ...WRITE, ...KEPT, ...CODE, value: true, context: true } satisfies OptionNames<Types.PutOptions>,
+  set: { ...WRITE, ...KEPT } satisfies OptionNames<Types.SetOptions>,
+  deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<Types.DeployOptions>,
+  update: { ...KEPT, signal: true } satisfies OptionNames<Types.UpdateOptions>,
+  delete: { ...CONDITIONAL, payload: true, context: true } satisfies OptionNames<Types.DeleteOptions>,
+  object: { wait: true, signal: true } satisfies OptionNames<Types.ObjectOptions>,
+  queries: { signal: true } satisfies OptionNames<Types.QueryOptions>,
+  workflow: { signal: true },
+  room: { presence: true, args: true, keepTrying: true } satisfies OptionNames<RoomOptions>
 }
 
-/** Refuses an option that would restrict the request (a guard) if this operation would ignore it. Other unknown options are harmless. */
-export function checkGuards(options: object, op: keyof typeof GUARDS): void {
-  const { like, own } = GUARDS[op]
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || value === false || own.includes(name)) continue
-    if (like.test(name)) throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
-    warn(conditionWarnings(name))
-  }
+/** If a misspelt condition were ignored, the request would run unrestricted. @throws HalleyError REQUEST_INVALID */
+export function checkOptions(method: keyof typeof METHODS, options: object): void {
+  refuseUnknown(method, options, METHODS[method])
+}
+
+/** @throws HalleyError REQUEST_INVALID */
+export function refuseUnknown(owner: string, options: object, known: object): void {
+  const fault = unknownOption(owner, options, known)
+  if (fault !== undefined) throw new HalleyError('REQUEST_INVALID', fault)
 }
 
 /** @throws HalleyError CODE_TOO_LARGE */
@@ -81,9 +97,4 @@ export function warnOfCode(warnings: unknown): void {
   warn(
     messages.flatMap((text) => (typeof text === 'string' ? text.slice(0, KiB).replace(/\p{C}/gu, ' ') : []))
   )
-}
-
-/** Other unknown options are not refused, because earlier releases of Halley accepted them. */
-export function warnOfUnknown(owner: string, options: object, known: object): void {
-  warn(optionWarnings(owner, options, known))
 }

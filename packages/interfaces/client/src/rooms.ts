@@ -24,7 +24,7 @@ import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } f
 import type { Hedging, Node } from './hedging.ts'
 import { requestOf } from './instances.ts'
 import { hasSignedOut, identityOf, Jwts, type Login } from './jwt.ts'
-import { checkGuards } from './limits.ts'
+import { checkOptions } from './limits.ts'
 import type { Channel } from './link.ts'
 import { pauseAfter } from './recovery.ts'
 import { RoomCalls } from './room-calls.ts'
@@ -93,7 +93,7 @@ export class Rooms {
    * left. It also reuses that connection's session, so that the room ends the old connection first if the leave was lost.
    */
   join<T>(name: string, id: string, options: RoomOptions<T>): RoomHandle<T> {
-    checkGuards(options, 'call')
+    checkOptions('room', options)
     const request = requestOf(name, id, '#onJoin', options.args ?? [])
     const { key } = request.signed
     const earlier = this.#departures.get(key)

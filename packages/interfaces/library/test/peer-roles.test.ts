@@ -6,7 +6,7 @@ import { classCode } from '../../../../test/support/class-code.ts'
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import type { CreateNodeOptions, HalleyNode } from '../src/index.ts'
-import { withoutMistakes } from '../src/start/mistakes.ts'
+import { checkOptions } from '../src/start/mistakes.ts'
 
 const OPEN = { listen: ['/dns4/localhost/tcp/0'] }
 const ALONE = { n: 1, r: 1, w: 1 }
@@ -118,7 +118,7 @@ test('the right to query opens the indexes of a home, and none of its copies', a
 test('a node without a secret warns if it lets everybody export', () => {
   const warningsOf = (options: CreateNodeOptions): string => {
     const messages: string[] = []
-    withoutMistakes({ ...options, log: ({ message }) => messages.push(message) })
+    checkOptions({ ...options, log: ({ message }) => messages.push(message) })
     return messages.join()
   }
   assert.match(warningsOf({ allowExport: ['*'] }), /any stranger .* replace all its objects.* --allow-query/)

@@ -1,10 +1,8 @@
 // The options of a node that joins a test network later. It may have its own quorum, limits, clock and link, as a stranger's node on an open network does.
 import { checkDuration, defined, type ObjectLimits, parseQuorum, type Quorum } from '@halley/model'
-import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import type { Limits } from '@halley/sandbox'
 import type { TestNode } from './node.ts'
-
-const warn = warnOnce((line) => console.warn(line))
 
 export interface JoinOptions {
   /** The node that it dials first. During a partition, it is on that node's side. Default: the first node that is reachable. */
@@ -49,7 +47,8 @@ export function newcomerOf(
   quorum: Quorum,
   placement: string
 ) {
-  warn(optionWarnings('join', wanted, OPTION_NAMES))
+  const fault = unknownOption('join', wanted, OPTION_NAMES)
+  if (fault !== undefined) throw new RangeError(fault)
   const { bootstrap, visitor = false, storageBytes, clockAheadMs = 0, delayMs = 0, address } = wanted
   const via = nodes.find(({ id, isReachable }) =>
     bootstrap === undefined ? isReachable : id === bootstrap.id

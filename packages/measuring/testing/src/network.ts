@@ -31,7 +31,7 @@ import {
   sandboxLimits,
   type Value
 } from '@halley/model'
-import { isNearMiss, type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { isNearMiss, type OptionNames, unknownOption } from '@halley/model/spelling'
 import { createSandbox, type Limits, type Sandbox } from '@halley/sandbox'
 import { createSimulation, type Handle } from '@halley/simulator'
 import type { LogLine, RoomHandle } from 'halley'
@@ -44,8 +44,6 @@ import { replicasOf, type TestReplica } from './replicas.ts'
 import { dropConnection } from './rooms.ts'
 import { Time } from './time.ts'
 import { receive, respond, serversOf, type TestDestination, type TestServer } from './webhooks.ts'
-
-const warn = warnOnce((line) => console.warn(line))
 
 export interface TestNetworkOptions {
   /** Number of nodes, which are named n0, n1 and so on. Default: 5. */
@@ -181,7 +179,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 
 /** The network, with the parts behind it. Halley's own checks measure those, and users never see them. */
 export async function assembleNetwork(options: TestNetworkOptions) {
-  warn(mistakesIn(options))
+  checkOptions(options)
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
   const { story = true, strict = false, time: begin, webhooks = {} } = options
@@ -372,27 +370,24 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   probationMs: true
 }
 
-/** Warnings about wrong options. With such a mistake, a test may pass without the faults or restrictions that its author has asked for. */
-function mistakesIn(options: TestNetworkOptions): string[] {
-  const mistakes = optionWarnings('createTestNetwork', options, OPTION_NAMES)
+/** With a wrong option, a test could pass without the faults or restrictions that its author has asked for. */
+function checkOptions(options: TestNetworkOptions): void {
   const { placement = 'xor', webhooks = {}, servers = {} } = options
-  const fault = optionFault('placement', NODE_OPTIONS.placement, placement)
-  if (fault !== undefined) mistakes.push(`createTestNetwork: ${fault}`)
+  const fault =
+    unknownOption('createTestNetwork', options, OPTION_NAMES) ??
+    optionFault('placement', NODE_OPTIONS.placement, placement)
+  if (fault !== undefined) throw new RangeError(fault)
   if (options.probationMs !== undefined && options.open !== true)
-    mistakes.push('createTestNetwork: probationMs has no effect without open: true')
+    throw new RangeError('probationMs needs open: true')
   for (const name of ['loss', 'cacheLoss'] as const) {
     const share = options[name] ?? 0
-    if (!(share >= 0 && share <= 1))
-      mistakes.push(`createTestNetwork: ${name} is ${share}; it must be from 0 to 1`)
+    if (!(share >= 0 && share <= 1)) throw new RangeError(`${name} is ${share}; it must be from 0 to 1`)
   }
   // A destination may keep the test's own state beside its options, so only near misses are mistakes.
   for (const [name, destination] of Object.entries({ ...webhooks, ...servers }))
     for (const field of Object.keys(destination))
       if (field !== 'classes' && isNearMiss(field.replace(/^class$/, 'classes'), 'classes'))
-        mistakes.push(
-          `the destination ${name} has no option "${field}", so all classes may use it; write "classes"`
-        )
-  return mistakes
+        throw new RangeError(`the destination ${name} has no option "${field}"; write "classes"`)
 }
 
 /** How often `until` checks its condition, in simulated milliseconds. */

@@ -137,7 +137,7 @@ test('mistaken options are refused, and a key file may have a BOM and CRLF', asy
   ])
     await assert.rejects(node.put('k', options), { code: 'REQUEST_INVALID' })
   await assert.rejects(node.set('k', 1, asAnn as object), { code: 'REQUEST_INVALID' })
-  await assert.rejects(node.get('k', { ownedby: ann.publicKey } as object), /is spelt "ownedBy"/)
+  await assert.rejects(node.get('k', { ownedby: ann.publicKey } as object), /nearest one is "ownedBy"/)
   await assert.rejects(node.get(`halley:owned:${ann.publicKey}/k`, ofBen), { code: 'REQUEST_INVALID' })
   await assert.rejects(
     node.get('k', { ownedBy: ann.privateKey }),

@@ -1,42 +1,55 @@
-// Mistakes in the options of a test network, a client and a write, as a program without types makes them.
+// Mistakes in the options of a test network, a client and a request, as a program without types makes them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createClient } from '@halley/client'
 import { createTestNetwork } from '../src/index.ts'
 
-test('a test network and a client start in spite of a mistake, and name it', async (t) => {
-  const warn = t.mock.method(console, 'warn', () => {})
-  const webhooks = { mail: { clases: ['order'], receive() {} } }
-  await using network = await createTestNetwork({
-    nodes: 3,
-    los: 0.5,
-    cacheLoss: Number.NaN,
-    webhooks
-  } as never)
-  assert.equal(network.nodes.length, 3)
-  createClient({ tokn: 'hidden' } as never).close()
-  assert.deepEqual(
-    warn.mock.calls.map(({ arguments: [line] }) => line),
-    [
-      'halley: createTestNetwork has no option "los", and ignores it; the nearest one is "loss"',
-      'halley: createTestNetwork: cacheLoss is NaN; it must be from 0 to 1',
-      'halley: the destination mail has no option "clases", so all classes may use it; write "classes"',
-      'halley: createClient has no option "tokn", and ignores it; the nearest one is "token"'
-    ]
-  )
+test('a test network refuses a wrong option', async () => {
+  for (const [options, message] of [
+    [{ los: 0.5 }, 'createTestNetwork has no option "los"; the nearest one is "loss"'],
+    [{ cacheLoss: Number.NaN }, 'cacheLoss is NaN; it must be from 0 to 1'],
+    [{ probationMs: 1 }, 'probationMs needs open: true'],
+    [{ placement: 'star' }, /placement/],
+    [{ webhooks: { mail: { clases: ['order'] } } }, /mail has no option "clases"; write "classes"/]
+  ] as const)
+    await assert.rejects(createTestNetwork(options as never), { name: 'RangeError', message })
+  await using network = await createTestNetwork({ nodes: 3 })
+  await assert.rejects(network.join({ vistor: true } as never), /no option "vistor".*"visitor"$/)
 })
 
-test('a write with a misspelt condition warns that it runs without it', async (t) => {
-  const warn = t.mock.method(console, 'warn', () => {})
+test('a protection under a name that Halley lacks fails the call, and nothing is changed', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
-  await network.nodes[0]!.set('colour', 'red', { ifAbsnet: true } as never)
-  const client = createClient()
-  t.after(() => client.close())
-  await assert.rejects(client.delete('colour', { ifMtch: 'old', signal: AbortSignal.abort() } as never), {
-    name: 'AbortError'
+  const ann = network.nodes[0]!
+  await ann.set('name', 'ann')
+  await assert.rejects(ann.set('name', 'ben', { ifNotExists: true } as never), /no option "ifNotExists"/)
+  await assert.rejects(ann.set('login', 'ann', { expiresIn: '1m' } as never), /no option "expiresIn"/)
+  await assert.rejects(ann.topics.join('photos', { firewall: () => true } as never), /write "refuse"/)
+  await assert.rejects(ann.topics.join('photos', { refuses: () => true } as never), /is "refuse"$/)
+  assert.deepEqual([(await ann.get('name')).value, (await ann.get('login')).found], ['ann', false])
+})
+
+test('each method of a node and of a client refuses an option that it lacks', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  assert.throws(() => createClient({ tokn: 'hidden' } as never), {
+    code: 'REQUEST_INVALID',
+    message: 'createClient has no option "tokn"; the nearest one is "token"'
   })
-  assert.match(
-    warn.mock.calls.map((call) => call.arguments).join(),
-    /"ifAbsnet".*"ifAbsent".*"ifMtch".*"ifMatch"/
-  )
+  // A closed client sends nothing, even if it misses a mistake.
+  const client = createClient({ nodes: '127.0.0.1:0' })
+  client.close()
+  const refused = (request: () => unknown, name: string) =>
+    assert.rejects(Promise.try(request), { code: 'REQUEST_INVALID', message: RegExp(`no option "${name}"`) })
+  for (const store of [network.nodes[0]!, client]) {
+    await refused(() => store.put('a', { value: 1, dryRun: true } as never), 'dryRun')
+    await refused(() => store.set('a', 1, { ifAbsnet: true } as never), 'ifAbsnet')
+    await refused(() => store.deploy('a', { code: '', dryrun: true } as never), 'dryrun')
+    await refused(() => store.get('a', { r: 3 } as never), 'r')
+    await refused(() => store.watch('a', { ownCopy: true } as never).next(), 'ownCopy')
+    await refused(() => store.delete('a', { ifMtch: 'old' } as never), 'ifMtch')
+  }
+  await refused(() => client.update('a', () => 1, { tll: '1m' } as never), 'tll')
+  await refused(() => client.object('a', 'b', { jwt: 'text' } as never), 'jwt')
+  await refused(() => client.workflow('a', 'b', { jwt: 'text' } as never), 'jwt')
+  await refused(() => client.room('a', 'b', { jwt: 'text' } as never), 'jwt')
+  await refused(() => client.queries('a', { jwt: 'text' } as never), 'jwt')
 })

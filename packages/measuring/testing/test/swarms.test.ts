@@ -300,9 +300,7 @@ test('wrong options, a second join and a join of a stopped node are refused', as
     await assert.rejects(ann.topics.join('photos'), { message: /has joined the topic already/ })
   }
   await ann.topics.join('photos', null as never)
-  const warned = t.mock.method(console, 'warn', () => {})
-  await ann.topics.join('music', { client: false } as SwarmOptions)
-  assert.match(warned.mock.calls[0]!.arguments[0], /no option "client"; write "dial"/)
+  await assert.rejects(ann.topics.join('music', { client: false } as SwarmOptions), /"client"; write "dial"/)
   await ann.stop()
   await assert.rejects(ann.topics.join('films'), { code: 'STOPPING' })
 })

@@ -158,9 +158,7 @@ test('a peer that signs nonsense harms only itself', async (t) => {
   assert.equal(String(peer?.multiaddrs), `/ip4/192.0.2.1/tcp/1/p2p/${peer?.id}`)
   await assert.rejects(ann.topics.announce(''), { code: 'REQUEST_INVALID' })
   await assert.rejects(ann.topics.find('chat', { limit: 0.5 }), { code: 'REQUEST_INVALID' })
-  const printed = t.mock.method(console, 'warn', () => {}).mock
-  await ann.topics.find('chat', { limt: 5 } as never)
-  assert.match(printed.calls[0]?.arguments[0], /topics\.find has no option "limt".*"limit"/)
+  await assert.rejects(ann.topics.find('chat', { limt: 5 } as never), /no option "limt".*"limit"/)
 })
 
 test('buckets that both sides of a partition have filled with the largest entries are merged', async (t) => {

@@ -7,7 +7,7 @@
 
 import {
   Command,
-  clientVariableWarnings,
+  clientVariableFaults,
   ENVIRONMENT,
   explain,
   isFromMethod,
@@ -140,9 +140,8 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
       outputError: (text, write) => write(`${usageLine(text)}${dashAdvice(args)}`)
     })
     .hook('preAction', (_, command) => {
-      // With --json, programs read the standard error as JSON.
-      if (command.opts().json) return
-      for (const warning of clientVariableWarnings(command, process.env)) terminal.err(`halley: ${warning}`)
+      const faults = clientVariableFaults(command, process.env)
+      if (faults.length > 0) command.error(`error: ${faults.join('; ')}`)
     })
   for (const [heading, adders] of Object.entries(COMMANDS)) {
     program.commandsGroup(`${heading}:`)

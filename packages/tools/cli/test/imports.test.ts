@@ -318,7 +318,7 @@ test('a refused request changes nothing', async (t) => {
     [/parts of the rows are missing/, library(one, { series: 'a', part: 2 })],
     [/parts of the rows are missing/, library(one, { series: 'a', part: 2, rows })],
     [/there is an object/, library(one, { ifAbsent: true, rows })],
-    [/is spelt "ifAbsent"/, library(one, { if_absent: true })],
+    [/nearest one is "ifAbsent"/, library(one, { if_absent: true })],
     [/no versions/, library([], {}, 'halley:classes')],
     [/lacks the hash/, library([{ value: 'other code' }], {}, source)],
 

@@ -17,40 +17,37 @@ function start(t: TestContext, flags: readonly string[], env: NodeJS.ProcessEnv 
   return halley(t, ['start', '--data', data, '--http', '127.0.0.1:0', '--n', '1', ...flags], env)
 }
 
-test('a node starts in spite of mistakes that earlier releases accepted, and warns of each', async (t) => {
+test('a node does not start with a mistake that would leave it unprotected, and names each', async (t) => {
   const env = { HALLEY_SECRET: 'hidden', HALLEY_TOKENS_FILE: 'hidden', HALLEY_TLS_CERT: 'hidden' }
-  const node = start(t, ['--config', '', '--cluster', '--secret-file=x', '--backup-keep', '3m'], env)
-  await node.says('is up')
-  assert.equal(await node.stop(), 0)
-  const { err } = await node.result()
+  const { code, err } = await start(t, ['--config', '', '--cluster', '--secret-file=x'], env).result()
+  assert.equal(code, 2)
   for (const why of [
-    'no variable HALLEY_SECRET, so',
+    'no variable HALLEY_SECRET; unset it, and use HALLEY_SECRET_FILE',
     'use HALLEY_TOKENS or --tokens',
     'use --tls-cert',
     'HALLEY_CONFIG is empty',
-    '--cluster has no value',
-    'm means minutes',
-    'shorter than the interval of 1d'
+    '--cluster has no value'
   ])
     assert.ok(err.includes(why), why)
   assert.doesNotMatch(err, /hidden/)
 })
 
-test('a variable that resembles another flag is a warning, and one of a script or a webhook is none', async (t) => {
-  const env = { HALLEY_BOOTSTRAP: 'x', HALLEY_TOKEN: 'x', HALLEY_DATA: 'x', HALLEY_STRIPE_SECRET: 'x' }
+test('a variable of a script or a webhook is no mistake, and doubtful settings get a warning', async (t) => {
+  const env = { HALLEY_TOKEN: 'x', HALLEY_DATA: 'x', HALLEY_STRIPE_SECRET: 'x' }
   const webhooks = join(temporaryFolder(t), 'webhooks.json')
   writeFileSync(webhooks, JSON.stringify({ out: { url: { env: 'HALLEY_SECRET' }, classes: ['a'] } }))
-  const node = start(t, ['--webhooks', webhooks], { ...env, HALLEY_SECRET: 'http://127.0.0.1:1/' })
+  const flags = ['--webhooks', webhooks, '--backup-keep', '3m']
+  const node = start(t, flags, { ...env, HALLEY_SECRET: 'http://127.0.0.1:1/' })
   await node.says('is up')
   assert.equal(await node.stop(), 0)
   const { err } = await node.result()
-  assert.deepEqual(err.match(/no variable \w+/g), ['no variable HALLEY_BOOTSTRAP'])
-  assert.match(err, /requires no token without HALLEY_TOKENS/)
+  for (const why of ['no token without HALLEY_TOKENS', 'm means minutes', 'shorter than the interval of 1d'])
+    assert.ok(err.includes(why), why)
 })
 
-test('a command that asks a node warns of a misspelt variable', async (t) => {
+test('a command that asks a node refuses a misspelt variable', async (t) => {
   const http = JSON.parse(await start(t, ['--json']).says('"started"')).http
   const { code, err } = await halley(t, ['status', '--node', http], { HALLEY_NODES: http }).result()
-  assert.equal(code, 0)
+  assert.equal(code, 2)
   assert.match(err, /no variable HALLEY_NODES.*use HALLEY_NODE /)
 })

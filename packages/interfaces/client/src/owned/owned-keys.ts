@@ -29,7 +29,7 @@ import {
 } from '@halley/model/entries'
 import type { OptionNames } from '@halley/model/spelling'
 import { HalleyError, inDoubt } from '../errors.ts'
-import { checkKey, warnOfUnknown } from '../limits.ts'
+import { checkKey, refuseUnknown } from '../limits.ts'
 import { parseForeign } from '../link.ts'
 import type { Sent } from '../types.ts'
 import { newId, type User } from '../user.ts'
@@ -124,7 +124,7 @@ export function ownedKeys(
   },
   options: OwnedKeysOptions = {}
 ): OwnedKeys {
-  warnOfUnknown('ownedKeys', options, { user: true, memory: true } satisfies OptionNames<OwnedKeysOptions>)
+  refuseUnknown('ownedKeys', options, { user: true, memory: true } satisfies OptionNames<OwnedKeysOptions>)
   return new OwnedKeys(node.owned, options, { isValid: async () => true })
 }
 

@@ -10,13 +10,14 @@ import {
   checkedAsync,
   discoverAllNodes,
   exportPage,
+  invalidRequest,
   NO_PROVIDER,
   offerDirectly,
   pageQuery,
   sendThrough
 } from '@halley/local-client'
 import { decodeValue, parseKey, REPLICAS } from '@halley/model'
-import { optionWarnings } from '@halley/model/spelling'
+import { unknownOption } from '@halley/model/spelling'
 import type { Network, NodeLibp2p } from '@halley/network'
 import type { Storage } from '@halley/storage'
 import { type CopyStreams, copyStreams } from '../backup/copy-stream.ts'
@@ -127,8 +128,8 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
     compact: () => compact(parts),
     departed: requests.gone,
     stop(options) {
-      for (const message of stopWarnings(options ?? {}))
-        health.log({ level: 'warn', event: 'option-mistaken', message })
+      const fault = stopFault(options ?? {})
+      if (fault !== undefined) return Promise.reject(invalidRequest(fault))
       const leavesRing = options?.leave === true && node.membership !== undefined
       stopping ??= leavesRing ? operated.leave().finally(close) : close(options?.leave)
       return stopping
@@ -156,9 +157,7 @@ async function compact({ storage, health }: Parts): Promise<Compacted> {
   return { databaseBytes, freedBytes: Math.max(0, before - databaseBytes) }
 }
 
-function stopWarnings(options: StopOptions): string[] {
-  const warnings = optionWarnings('stop', options, { leave: true })
-  if (typeof (options.leave ?? false) !== 'boolean')
-    warnings.push('the option "leave" of stop takes true or false')
-  return warnings
+function stopFault(options: StopOptions): string | undefined {
+  if (typeof (options.leave ?? false) !== 'boolean') return 'the option "leave" of stop takes true or false'
+  return unknownOption('stop', options, { leave: true })
 }

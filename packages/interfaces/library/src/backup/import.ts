@@ -10,8 +10,16 @@
 // against the class.
 import { type Arrivals, CATALOG_KEY, UNDER_HASH } from '@halley/classes'
 import type { Client, ExportedVersion, WriteResult } from '@halley/local-client'
-import { checkGuards, errorOf, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
+import {
+  type ExportedObject,
+  errorOf,
+  HalleyError,
+  invalidRequest,
+  refuseUnknown,
+  unlessFails
+} from '@halley/local-client'
 import { isOwned, isPlainObject, type Key, sha256 } from '@halley/model'
+import type { OptionNames } from '@halley/model/spelling'
 import { OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from '@halley/objects'
 import type { ImportOptions, OrderedObjects } from '../api/api.ts'
 import type { Ask } from './ask.ts'
@@ -80,6 +88,12 @@ export async function importOrdered(
   return parts.importing(store, fullKey, versions, options)
 }
 
+/** A program may pass the entry of an export as the options. */
+const OPTION_NAMES: OptionNames<ImportOptions & ExportedObject & { keepRevisions: boolean }> = {
+  ...{ ifAbsent: true, ifMatch: true, whileHeld: true, dryRun: true, ownerKey: true, ownerProof: true },
+  ...{ keepRevisions: true, key: true, ordered: true, versions: true, rows: true, series: true, part: true }
+}
+
 /** Validates the entry by a dry run. Resolves to the result of an import that stores nothing. @param staged the token that names the entry's rows */
 async function checkForm(
   client: Client,
@@ -90,7 +104,8 @@ async function checkForm(
 ): Promise<WriteResult> {
   // The catalog and owned keys are merged with what is there, so `ifMatch` cannot apply to them.
   const isMerged = key === CATALOG_KEY || isOwned(key)
-  checkGuards(options, 'pin', 'ownedBy', 'update', 'user', ...(isMerged ? ['ifMatch'] : []))
+  refuseUnknown('import', options, OPTION_NAMES)
+  if (isMerged && options.ifMatch !== undefined) throw invalidRequest('this import has no option "ifMatch"')
   if (!Array.isArray(versions) || !versions.every((version) => isPlainObject(version as unknown)))
     throw invalidRequest('the versions are a list of objects, each with a "value"')
   return client.restore(key, versions, { ...options, dryRun: true }, staged)

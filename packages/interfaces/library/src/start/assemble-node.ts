@@ -70,13 +70,13 @@ import { OWN_VERSION } from '../health/versions.ts'
 import { JoiningTopics } from '../topics/joining.ts'
 import { contentRouter, refuseLostPuts, signingAs } from '../topics/libp2p.ts'
 import { classPartsOf } from './class-parts.ts'
-import { withoutMistakes } from './mistakes.ts'
+import { checkOptions } from './mistakes.ts'
 import { type Closers, type Opened, openNode } from './open-node.ts'
 import { type CreateNodeOptions, isConfined, trustOf, withAddressLists } from './options.ts'
 
 /** @throws HalleyError, as createNode says */
-export async function assembleNode(given: CreateNodeOptions): Promise<HalleyNode> {
-  const options = withoutMistakes(given)
+export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNode> {
+  checkOptions(options)
   const closers: Closers = []
   try {
     return await assemble(withAddressLists(options), closers)

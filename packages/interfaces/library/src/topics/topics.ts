@@ -1,9 +1,9 @@
 // `node.topics`: announces a node under topics, renews its announcements, and finds other peers. It needs only puts and gets, so it also runs
 // on visitors and in the test network.
 import { untilAborted } from '@halley/clock'
-import { HalleyError, invalidRequest } from '@halley/local-client'
+import { HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
 import { type Coordinate, distance, roundCoordinate } from '@halley/model'
-import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { type OptionNames, warnOnce } from '@halley/model/spelling'
 import type { PrivateKey } from '@halley/network'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { Announcement } from './announcement.ts'
@@ -153,7 +153,7 @@ export class NodeTopics implements Topics {
     onShortfall?: OnShortfall
   ): Promise<TopicPeer[]> {
     const { limit = 20, includeSelf = false, signal } = options
-    warn(optionWarnings('topics.find', options, FIND_OPTIONS))
+    refuseUnknown('topics.find', options, FIND_OPTIONS)
     if (!(limit >= 1 && Math.floor(limit) === limit))
       throw invalidRequest('the limit of a search is a whole number from 1, or Infinity')
     const { key, idOf, coordinates } = this.#parts

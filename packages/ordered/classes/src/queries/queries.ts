@@ -10,7 +10,7 @@ import {
   abortable,
   callerOf,
   checked,
-  checkGuards,
+  checkOptions,
   encodeCall,
   errorOf,
   HalleyError,
@@ -297,7 +297,7 @@ export class Queries {
 
   /** The caller of a query, whose proof is yet to be checked. @throws HalleyError unless its JWT is valid */
   async #callerOf(options: QueryOptions): Promise<Caller> {
-    checkGuards(options, 'pin', 'ownedBy')
+    checkOptions('query', options)
     const caller = callerOf(this.#parts.self, options)
     if (options.jwt !== undefined) caller.login = (await this.#signIn.verify(options.jwt)).login
     return caller

@@ -19,7 +19,7 @@ import {
   repeatable,
   stopRequest,
   type Terminal,
-  variableWarnings,
+  variableFaults,
   webhooksOption,
   withSettings
 } from '@halley/cli-kit'
@@ -257,6 +257,8 @@ export async function start(
     // The code of the network is loaded only here, so that the other commands start faster.
     const { runNode } = await import('../node/process.ts')
     const { webhooks } = await readWebhooks(options.webhooks)
+    const mistakes = mistakesOf(command, options, webhooks)
+    if (mistakes.length > 0) command.error(`error: ${mistakes.join('; ')}`)
     const chosen = {
       data,
       mdns: false,
@@ -266,7 +268,7 @@ export async function start(
       limits: readLimits(options),
       tuning: { ...application?.tuning, ...readFlags(TUNING_OPTIONS, options) },
       gateway: { ...http, ...gatewayOptions(options) },
-      warnings: warningsOf(command, options, webhooks).concat(warning ?? []),
+      warnings: warningsOf(options).concat(warning ?? []),
       json,
       logForm: options.log ?? (json ? 'json' : 'text')
     }
@@ -307,34 +309,39 @@ function keepArgument(text: string): Retention {
   return { ms, bareMinutes: /^[\d.,]+\s*m$/.test(trimPasted(text)) ? ms / 60_000 : undefined }
 }
 
-/** Warnings of mistakes in flags and variables. They are no errors, because earlier releases of Halley started despite them. */
-function warningsOf(command: Command, options: StartCommand, webhooks: unknown = {}): string[] {
-  const { backupEvery = BACKUP_EVERY_MS, backupKeep, config } = options
+/** Settings that are valid, but probably not what the operator means. */
+function warningsOf({ backupEvery = BACKUP_EVERY_MS, backupKeep, tokens }: StartCommand): string[] {
   const { ms = backupEvery, bareMinutes: minutes } = backupKeep ?? {}
-  // The variables that the destinations name are no mistakes.
-  const named = JSON.stringify(webhooks)
-  const env = Object.entries(process.env).filter(([name]) => !named.includes(`"env":"${name}"`))
   return [
     ms < backupEvery &&
       `--backup-keep ${asTyped(ms)} is shorter than the interval of ${asTyped(backupEvery)} (--backup-every), so only the last two backups stay`,
     minutes !== undefined &&
       `--backup-keep ${minutes}m: m means minutes, and months are written in days, such as ${Math.min(3_650, Math.ceil(30 * minutes))}d. Backups that were too old at the start stay, unless you write ${minutes}min`,
-    config === '' &&
-      '--config or HALLEY_CONFIG is empty, so the node has no secret and no tokens from a settings file; name the file, or leave it out',
-    ...swallowedFlags(command),
-    ...variableWarnings(command, Object.fromEntries(env))
+    Boolean(process.env.HALLEY_TOKEN) &&
+      tokens === undefined &&
+      'HALLEY_TOKEN is for commands that ask a node; this node requires no token without HALLEY_TOKENS or --tokens <file>'
   ].filter((warning) => warning !== false)
 }
 
-/** Warns of flags that became values: in `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
+/** Mistakes in flags and variables, with which the node could run without its secret or its tokens. */
+function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknown = {}): string[] {
+  // The variables that the destinations name are no mistakes.
+  const named = JSON.stringify(webhooks)
+  const env = Object.entries(process.env).filter(([name]) => !named.includes(`"env":"${name}"`))
+  return [
+    ...(config === '' ? ['--config or HALLEY_CONFIG is empty; name the file, or leave it out'] : []),
+    ...swallowedFlags(command),
+    ...variableFaults(command, Object.fromEntries(env))
+  ]
+}
+
+/** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
 function swallowedFlags(command: Command): string[] {
   return command.options.flatMap((flag) => {
     const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()
     const names = values.map((value) => String(value).replace(/=.*/s, ''))
     const swallowed = command.options.find(({ long = '' }) => names.includes(long))
-    return swallowed
-      ? `${flag.long} has no value and takes ${swallowed.long} as one, so that flag has no effect`
-      : []
+    return swallowed ? `${flag.long} has no value and would take ${swallowed.long} as one` : []
   })
 }
 

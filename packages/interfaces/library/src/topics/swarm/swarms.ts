@@ -1,6 +1,6 @@
 // The swarms of one node. It checks the options of `join`, and leads each incoming channel to the swarm that its greeting names.
-import { HalleyError, invalidRequest } from '@halley/local-client'
-import { type OptionNames, optionWarnings, warnOnce } from '@halley/model/spelling'
+import { HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
+import type { OptionNames } from '@halley/model/spelling'
 import type { Channel } from '@halley/network'
 import { rootOf } from '../tree.ts'
 import type { Swarm, SwarmOptions } from './api.ts'
@@ -13,7 +13,6 @@ export type { SwarmParts }
 const OPTIONS: OptionNames<SwarmOptions> = { maxPeers: true, dial: true, accept: true, refuse: true }
 /** The nearest spelling would suggest the opposite role. */
 const OF_HYPERSWARM = { server: 'accept', client: 'dial', firewall: 'refuse' }
-const warn = warnOnce((line) => console.warn(line))
 
 /** The most channels that wait for a greeting. Beyond it the oldest goes: an honest greeting arrives with its channel, so it is never crowded out. */
 const UNGREETED = 256
@@ -80,9 +79,9 @@ export class Swarms {
 }
 
 function settingsOf(options: SwarmOptions) {
-  const foreign = Object.entries(OF_HYPERSWARM).filter(([name]) => name in options)
-  const advice = foreign.map(([name, own]) => `topics.join has no option "${name}"; write "${own}"`)
-  warn(advice.length > 0 ? advice : optionWarnings('topics.join', options, OPTIONS))
+  for (const [name, own] of Object.entries(OF_HYPERSWARM))
+    if (name in options) throw invalidRequest(`topics.join has no option "${name}"; write "${own}"`)
+  refuseUnknown('topics.join', options, OPTIONS)
   const { maxPeers = 32, dial = true, accept = true, refuse = () => false } = options
   if (!(maxPeers >= 1 && Math.floor(maxPeers) === maxPeers))
     throw invalidRequest('maxPeers is a whole number from 1, or Infinity')
