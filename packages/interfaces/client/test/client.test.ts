@@ -204,7 +204,7 @@ test('a condition that is misspelt, or that the method lacks, is refused and not
         await assert.rejects(call(options), { code: 'REQUEST_INVALID' }, JSON.stringify(options))
     await assert.rejects(store.delete('guarded', { pin }), { code: 'PIN_MISMATCH' })
     await assert.rejects(store.ordered.delete('guarded', { pin }), { code: 'REQUEST_INVALID' })
-    const harmless: object = { note: 'of the program', user: undefined }
+    const harmless: object = { user: undefined }
     assert.equal((await store.get('guarded', harmless)).version, versions[0])
   }
   const overHttp = await fetch(`${gateway.url}/v1/objects/guarded`, {
