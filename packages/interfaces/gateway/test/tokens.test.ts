@@ -65,14 +65,7 @@ test('with tokens, clients may use any host name, and foreign pages are still re
 
 test('tokens are found however their file was saved', async (t) => {
   const text = '# ours\r\n\r\n  READ\t"first" # a comment\r\nwrite: second#2==\r\n'
-  const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
-  for (const saved of [
-    text,
-    `\ufeff${text}`,
-    text.replaceAll('\r\n', '\n'),
-    text.replaceAll('\r\n', '\r'),
-    utf16
-  ]) {
+  for (const saved of [text, `\ufeff${text}`, text.replaceAll('\r\n', '\n'), text.replaceAll('\r\n', '\r')]) {
     const { ask } = await served(t, {}, { tokens: await fileOf(t, saved) })
     assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('first') })).status, 200)
     assert.equal((await ask('DELETE', '/v1/objects/k', { headers: bearer('first') })).status, 403)
@@ -96,7 +89,7 @@ test('a gateway does not start without its tokens', async (t) => {
   for (const [tokens, why] of [
     [join(await fileOf(t, ''), '..', 'absent'), /^cannot read .*absent: no such file or directory$/],
     [tmpdir(), /^cannot read /],
-    [await fileOf(t, Buffer.from([0xff, 0x00, 0x80])), /: it is not text$/],
+    [await fileOf(t, Buffer.from([0xff, 0x00, 0x80])), /: it is not UTF-8; save it as UTF-8$/],
     [await fileOf(t, 'read'), /^cannot use .*: line 1 is not a right/]
   ] as const)
     await assert.rejects(startGateway(new FakeNode(), { host: '127.0.0.1', port: 0, tokens }), {

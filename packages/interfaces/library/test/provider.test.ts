@@ -166,9 +166,8 @@ describe('an identity provider', { concurrency: true }, () => {
     await refuses(open('{"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}'), /only public keys/)
     await refuses(open(' '.repeat(2 ** 20 + 1)), /larger than/)
     await refuses(opened(t, { jwtKeys, jwtIssuer: ISSUER }), /--jwt-audience/)
-    for (const encoding of ['utf8', 'utf16le'] as const) {
-      const provider = await open(Buffer.from(`\ufeff${JSON.stringify({ keys: idp.keys })}\r\n`, encoding))
-      await provider.verify(await idp.sign('ann'))
-    }
+    const saved = `\ufeff${JSON.stringify({ keys: idp.keys })}\r\n`
+    await refuses(open(Buffer.from(saved, 'utf16le')), /is not UTF-8; save it as UTF-8/)
+    await (await open(saved)).verify(await idp.sign('ann'))
   })
 })

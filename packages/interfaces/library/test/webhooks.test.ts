@@ -265,13 +265,14 @@ test('credentials come from files and the environment, and no error repeats one'
   const file = join(folder, 'secret')
   process.env.HALLEY_TEST_TOKEN = TOKEN
   const usual = { url: 'https://shop.test', classes: ['order'] }
-  for (const encoding of ['utf8', 'utf16le'] as const) {
-    writeFileSync(file, `\ufeff${SECRETS[0]}\r\n`, encoding)
-    const shop = destinationsOf({
-      shop: { ...usual, secret: { file }, headers: { 'X-Key': { env: 'HALLEY_TEST_TOKEN' } } }
-    }).get('shop')
-    assert.deepEqual([shop?.keys, shop?.headers], [[KEYS[0]], { 'x-key': TOKEN }])
+  const withFile = {
+    shop: { ...usual, secret: { file }, headers: { 'X-Key': { env: 'HALLEY_TEST_TOKEN' } } }
   }
+  writeFileSync(file, `\ufeff${SECRETS[0]}\r\n`, 'utf16le')
+  assert.throws(() => destinationsOf(withFile), /secret is not UTF-8; save it as UTF-8/)
+  writeFileSync(file, `\ufeff${SECRETS[0]}\r\n`)
+  const shop = destinationsOf(withFile).get('shop')
+  assert.deepEqual([shop?.keys, shop?.headers], [[KEYS[0]], { 'x-key': TOKEN }])
   for (const [wrong, message] of [
     [{ url: `ftp://shop.test/${TOKEN}` }, /has to begin with https/],
     [{ url: 'https://user:sk_0123@shop.test' }, /user or a password/],

@@ -12,8 +12,6 @@ import { captured, GREETING } from './captured.ts'
 
 const WAYS: Readonly<Record<string, (text: string) => Buffer>> = {
   'with a byte-order mark': (text) => Buffer.from(`\ufeff${text}`),
-  'by PowerShell, in UTF-16': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  'in UTF-16, big end first': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   'with line ends of Windows': (text) => Buffer.from(text.replaceAll('\n', '\r\n'))
 }
 
@@ -30,7 +28,7 @@ async function listener(t: TestContext): Promise<{ url: string; put: unknown[] }
   return { url: `127.0.0.1:${(server.address() as AddressInfo).port}`, put }
 }
 
-test('files are read alike in every Unicode encoding and with any line ends', async (t) => {
+test('files are read alike with a byte order mark and with any line ends', async (t) => {
   const folder = temporaryFolder(t)
   const { url, put } = await listener(t)
   const key = join(folder, 'key.pem')
@@ -53,14 +51,13 @@ test('files are read alike in every Unicode encoding and with any line ends', as
 })
 
 test('a file in another encoding is refused with advice', async (t) => {
-  const file = join(temporaryFolder(t), 'latin1.json')
-  await writeFile(file, '{\n"café": 1}', 'latin1')
-  const { code, err } = await captured('put', 'a', '--value-file', file)
-  assert.equal(code, 1)
-  assert.match(
-    err,
-    /neither UTF-8 nor UTF-16 \(the first other byte is in line 2\); save it as UTF-8 \(FILE_INVALID\)/
-  )
+  const file = join(temporaryFolder(t), 'value.json')
+  for (const bytes of [Buffer.from('"café"', 'latin1'), Buffer.from('"tea"', 'utf16le')]) {
+    await writeFile(file, bytes)
+    const { code, err } = await captured('put', 'a', '--value-file', file)
+    assert.equal(code, 1)
+    assert.match(err, /value\.json is not UTF-8; save it as UTF-8 \(FILE_INVALID\)/)
+  }
 })
 
 test('the extension of a TypeScript file may be in capitals', async (t) => {

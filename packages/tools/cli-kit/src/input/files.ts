@@ -1,7 +1,7 @@
 // Reads the files that are given as arguments: text, and the code of objects.
 import { extname } from 'node:path'
 import { readObject, SourceError } from '@halley/aso'
-import { decodeText, getOrInsert } from '@halley/model'
+import { decodeText, getOrInsert, NOT_UTF8 } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { bytesOf, invalidInput, isStream } from './streams.ts'
 
@@ -10,12 +10,9 @@ const FILE_BYTES = 16 * 1024 * 1024
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
 export async function readText(file: string, maxBytes = FILE_BYTES): Promise<string> {
-  const bytes = await readBytes(file, maxBytes)
-  const text = decodeText(bytes)
-  if (text !== undefined) return text
-  const line = new TextDecoder().decode(bytes).split('\ufffd')[0]?.split('\n').length
-  const message = `${file} is neither UTF-8 nor UTF-16 (the first other byte is in line ${line}); save it as UTF-8`
-  throw new CliError('FILE_INVALID', message, { file, line })
+  const text = decodeText(await readBytes(file, maxBytes))
+  if (text === undefined) throw invalidInput(file, NOT_UTF8)
+  return text
 }
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */

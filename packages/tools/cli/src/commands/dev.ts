@@ -247,6 +247,8 @@ async function* scriptLines(input: Readable): AsyncGenerator<string> {
   try {
     yield* linesOf(input.map((part) => Buffer.from(part)))
   } catch (error) {
-    throw isNotText(error) ? invalidInput('-', 'is not UTF-8') : error
+    throw isNotText(error)
+      ? invalidInput('-', 'is not UTF-8; save it as UTF-8. Earlier lines may have run')
+      : error
   }
 }

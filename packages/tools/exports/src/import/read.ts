@@ -135,7 +135,7 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
   } catch (error) {
     if (!isNotText(error)) throw error
     const line = Math.max(1, number)
-    const why = `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character`
+    const why = `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character; save it as UTF-8`
     throw new CliError('FILE_INVALID', why, { file, line })
   }
   if (text.trim() !== '') yield { number, text, isLast: true }

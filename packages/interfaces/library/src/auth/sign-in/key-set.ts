@@ -5,7 +5,7 @@
 import { createReadStream } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { every, steadyMs } from '@halley/clock'
-import { decodeText } from '@halley/model'
+import { decodeText, NOT_UTF8 } from '@halley/model'
 import { createLocalJWKSet } from 'jose'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 
@@ -100,7 +100,9 @@ async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
     if (bytes > MAX_BYTES) throw new Error(`it is larger than ${MAX_BYTES} bytes`)
     parts.push(part)
   }
-  return decodeText(Buffer.concat(parts)) ?? ''
+  const text = decodeText(Buffer.concat(parts))
+  if (text === undefined) throw new Error(`it ${NOT_UTF8}`)
+  return text
 }
 
 /** Errors do not quote the text, which may be a secret that was named by mistake. */

@@ -11,6 +11,7 @@ import {
   isPlainObject,
   type Millis,
   mayUse,
+  NOT_UTF8,
   route,
   unlessInvalid
 } from '@halley/model'
@@ -221,11 +222,14 @@ function readCredential(credential: unknown, what: string): string {
 }
 
 function read(file: string): string {
+  let text: string | undefined
   try {
-    return decodeText(readFileSync(file)) ?? ''
+    text = decodeText(readFileSync(file))
   } catch (error) {
     throw invalid(`${file} cannot be read (${(error as NodeJS.ErrnoException).code})`)
   }
+  if (text === undefined) throw invalid(`${file} ${NOT_UTF8}`)
+  return text
 }
 
 function invalid(message: string): HalleyError {
