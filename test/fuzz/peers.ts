@@ -77,12 +77,11 @@ export class Peers {
   }
 
   /** A host that does not listen. */
-  async stranger(turn: Turn, key?: PrivateKey, forms?: number): Promise<Host> {
+  async stranger(turn: Turn, key?: PrivateKey): Promise<Host> {
     const host = await this.#host(
       key ?? (await keyFrom(turn.random)),
       turn.place.hostOf(turn.random.below(200)),
-      false,
-      forms
+      false
     )
     turn.atEnd(() => void host.stop())
     for (const protocol of this.#answers.keys()) await this.#handle(host, protocol)
@@ -144,7 +143,7 @@ export class Peers {
     )
   }
 
-  #host(privateKey: PrivateKey, localAddress: string, listens: boolean, forms = OWN_LEVEL): Promise<Host> {
+  #host(privateKey: PrivateKey, localAddress: string, listens: boolean): Promise<Host> {
     // The types of libp2p lack this option of `net.connect`.
     const dialOpts = { localAddress, noDelay: true }
     return createLibp2p({
@@ -159,7 +158,7 @@ export class Peers {
       },
       connectionManager: { inboundConnectionThreshold: 1_000 },
       connectionMonitor: { enabled: false },
-      nodeInfo: { userAgent: formatPeerVersion({ version: '0.0.0', forms }) },
+      nodeInfo: { userAgent: formatPeerVersion({ version: '0.0.0', forms: OWN_LEVEL }) },
       services: {
         identify: identify({ runOnConnectionOpen: false }),
         ping: ping(),

@@ -2,7 +2,7 @@
 // The code: order/src/groups/creation.ts.
 //
 // Three nodes, of which two may be candidates. Messages are never removed, so they may be lost, repeated and reordered.
-// Left out: groups that an operator creates, nodes below protocol level 21, and electorates that differ.
+// Left out: groups that an operator creates, and electorates that differ.
 #include "safeguards.h"
 
 mtype = {

@@ -3,7 +3,7 @@
 //
 //   npm run nat -- rented-servers [FOLDER]
 //
-// With FOLDER, the laptop runs that checkout of an earlier release.
+// With FOLDER, the laptop runs that checkout of the previous release.
 import assert from 'node:assert/strict'
 import type { Status } from 'halley'
 import type { Internet } from '../support/internet.ts'
@@ -38,7 +38,7 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   await until(async () => (await advertisedBy(seeder)).includes(addressOf(4, 21)), 'the address of the cloud')
   await meet(laptop, seeder, 'direct')
   const toHalfOpen = await meet(laptop, halfOpen, 'direct')
-  if (checkout === undefined) assert.ok(toHalfOpen.startsWith(addressOf(4, 13)), toHalfOpen)
+  assert.ok(toHalfOpen.startsWith(addressOf(4, 13)), toHalfOpen)
 
   await eventually(() => laptop.ask('put', { key: 'colour', put: { value: 'blue' } }))
   founder.kill('SIGKILL')

@@ -1,6 +1,6 @@
 // `topics.join` between laptops behind routers.
 //
-//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay. The server may run that checkout of 0.8.0
+//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay. The server may run that checkout of the previous release
 //   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number, and then a relay
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -106,12 +106,7 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   await pause(20_000)
   for (const endGap of endGaps) endGap()
   await expect('a punched socket outlasts a gap', ben, { bytes: 1_000, end: 'open' })
-  if (checkout) {
-    // A relay of 0.8.0 gives up a silent client after five seconds.
-    await expect('a socket that the relay has cut is replaced', eve, {}, { end: 'open' })
-    await write(eve, 1_000)
-    await expect('the new socket works', joe, {}, { bytes: 1_000, end: 'open' })
-  } else await expect('a relayed socket outlasts a gap', joe, { bytes: 1_000, end: 'open' })
+  await expect('a relayed socket outlasts a gap', joe, { bytes: 1_000, end: 'open' })
 
   ben.kill()
   const restarted = await start(fast, { data })
@@ -127,7 +122,7 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   for (const { router } of [slow, four]) internet.throttle(router)
   await Promise.all([ann, eve].map((sender) => sender.run(sendAndStop, FILE_BYTES)))
   assert.deepEqual(await socketsOf(restarted), [{ bytes: FILE_BYTES, isDirect: true, end: 'complete' }])
-  const relayed = (await socketsOf(joe)).slice(checkout ? 1 : 0)
+  const relayed = await socketsOf(joe)
   assert.deepEqual(relayed, [{ bytes: 1_000 + FILE_BYTES, isDirect: false, end: 'complete' }])
   console.log(`a stop has delivered ${FILE_BYTES} bytes at 1 Mbit/s, directly and through the relay`)
 }

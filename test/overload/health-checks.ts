@@ -1,16 +1,15 @@
-// Runs a release's real health checks on a simulated node. They ask other nodes after each suspicion, so they are part of the work that a failure creates.
+// Runs the real health checks on a simulated node. They ask other nodes after each suspicion, so they are part of the work that a failure creates.
 import type { LoadMeter } from '@halley/clock'
 import type { Node } from '@halley/cores'
 import type { Prng } from '@halley/model'
 import type { World } from '@halley/simulator'
-import type { HealthClock, OperatorRequests } from 'halley/simulated'
-import type { Rules } from './rules.ts'
+import { Copies, Counters, Health, type HealthClock, OperatorRequests } from 'halley/simulated'
 import type { Server } from './server.ts'
 
-export function beginHealthChecks(world: World, server: Server, { library }: Rules, prng: Prng): void {
+export function beginHealthChecks(world: World, server: Server, prng: Prng): void {
   const { host } = server
   const clock = clockOf(server, prng)
-  const requests: OperatorRequests = new library.OperatorRequests((input) => {
+  const requests: OperatorRequests = new OperatorRequests((input) => {
     const query = input as Parameters<World['question']>[1] & { readonly id: number }
     world.question(host.id, query, { told: (report) => requests.note({ ...report, id: query.id }) })
   })
@@ -25,13 +24,13 @@ export function beginHealthChecks(world: World, server: Server, { library }: Rul
     }
   }
   const peers = world.overlay.contacts(host.id).map((id) => ({ id, addresses: [], connected: true }))
-  const health = new library.Health(disk, () => {}, clock)
+  const health = new Health(disk, () => {}, clock)
   health.begin({
     node: host.node as Node,
     network: { self: host.id, revision: 1, addresses: () => [], peers: () => peers },
     load: server as Pick<LoadMeter, 'waitMs'> as LoadMeter,
-    counters: new library.Counters(),
-    copies: new library.Copies(requests, health.refusals, clock),
+    counters: new Counters(),
+    copies: new Copies(requests, health.refusals, clock),
     requests,
     quorum: host.options.quorum,
     isStrict: host.options.strict,

@@ -1,21 +1,13 @@
-// A cluster at half of its capacity recovers when a trigger has gone, and loses no acknowledged write. The code of 0.7.0 is the control: it shows that
-// the same storms can make a cluster collapse.
+// A cluster at half of its capacity recovers when a trigger has gone, and loses no acknowledged write.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { temporaryFolder } from '../support/folder.ts'
-import { checkOut } from '../upgrade/checkout.ts'
-import { COMMIT_OF_0_7, type Rules, rulesIn, TODAY } from './rules.ts'
-import { STORM_DEFAULTS, Storm, type StormResult, type StormSettings } from './storm.ts'
+import { Storm, type StormResult, type StormSettings } from './storm.ts'
 
 /** About twice the capacity. */
 const SURGE = { nodes: 6, surge: 4, rate: 6 }
 
-async function runStorm(
-  t: TestContext,
-  rules: Rules,
-  settings: Partial<StormSettings>
-): Promise<StormResult> {
-  const result = await new Storm(rules, settings).run()
+async function runStorm(t: TestContext, settings: Partial<StormSettings>): Promise<StormResult> {
+  const result = await new Storm(settings).run()
   t.diagnostic(JSON.stringify({ settings, ...result }))
   assert.ok(result.calmCpu >= 35 && result.calmCpu <= 65, 'the load is about half of the capacity')
   assert.ok(result.good.calm >= 90, 'the cluster is well before the trigger')
@@ -29,7 +21,7 @@ function assertUndisturbed({ good, recoverySeconds }: StormResult): void {
 }
 
 test('a cluster refuses the excess of a surge, and recovers', async (t) => {
-  const { good, outcomes, recoverySeconds } = await runStorm(t, TODAY, SURGE)
+  const { good, outcomes, recoverySeconds } = await runStorm(t, SURGE)
   const { BUSY = 0, timeout = 0 } = outcomes
   assert.ok(good.trigger >= 20, `${good.trigger} % were in time during the surge`)
   assert.ok(BUSY > timeout, `${BUSY} requests were refused, and ${timeout} timed out`)
@@ -37,22 +29,11 @@ test('a cluster refuses the excess of a surge, and recovers', async (t) => {
 })
 
 test('a paused node does not slow the others, or make them poll each other', async (t) => {
-  const result = await runStorm(t, TODAY, { nodes: 10, paused: 1 })
+  const result = await runStorm(t, { nodes: 10, paused: 1 })
   assertUndisturbed(result)
   assert.equal(result.messages.ordered, undefined)
 })
 
 test('200 nodes recover after 20 were paused [release]', async (t) => {
-  assertUndisturbed(await runStorm(t, TODAY, { nodes: 200, paused: 20 }))
-})
-
-test('with the code of 0.7.0, the overload outlasts its trigger [release]', async (t) => {
-  const folder = temporaryFolder(t)
-  await checkOut(COMMIT_OF_0_7, folder, t.signal)
-  const rules = await rulesIn(folder)
-  const surge = await runStorm(t, rules, SURGE)
-  assert.ok(surge.good.trigger < 10 && surge.recoverySeconds > 3)
-  const pause = await runStorm(t, rules, { nodes: 50, paused: 5 })
-  assert.ok(pause.good.after < 60)
-  assert.equal(pause.recoverySeconds, STORM_DEFAULTS.afterSeconds)
+  assertUndisturbed(await runStorm(t, { nodes: 200, paused: 20 }))
 })

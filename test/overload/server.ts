@@ -1,10 +1,8 @@
 // A model of what surrounds the cores in a real process: the load meter (dht/clock/src/load.ts), the driver's reports of it, and the gateway's use of
 // the request queue (gateway/src/access/overload.ts). Those files need the real event loop. The queue itself is the real one.
 
-import type { Input } from '@halley/cores'
-import type { ClientRequest, ClientResponse, Millis, RequestQueue } from '@halley/model'
+import { type ClientRequest, type ClientResponse, type Millis, RequestQueue } from '@halley/model'
 import type { Cpu, Host, World } from '@halley/simulator'
-import type { Rules } from './rules.ts'
 
 // These have the names and values of the constants in the modelled files.
 const SAMPLE_MS = 100
@@ -12,9 +10,6 @@ const LATEST_WEIGHT = 0.3
 const LONGEST_SAMPLE_MS = 1_000
 const LOST_MS = 20
 const BEHIND_MS = 250
-
-/** After a delay of this length, the driver of 0.7.0 extended the timeouts of all RPCs. */
-const STALL_MS = 200
 
 /** A client closes its connection after this time. */
 export const PATIENCE_MS = 2_000
@@ -32,18 +27,16 @@ export class Server {
   readonly host: Host
   readonly cpu: Cpu
   readonly #world: World
-  /** Undefined in a release that does not measure its load. */
-  readonly #queue: RequestQueue | undefined
+  readonly #queue = new RequestQueue()
   #lagMs = 0
   #lastSampleMs = 0
   #dueAt = 0
   #toldWaitMs = 0
 
-  constructor(world: World, host: Host, cpu: Cpu, rules: Rules) {
+  constructor(world: World, host: Host, cpu: Cpu) {
     this.#world = world
     this.host = host
     this.cpu = cpu
-    this.#queue = rules.measuresLoad ? new rules.model.RequestQueue() : undefined
     host.cpu = cpu
     cpu.beforeTimeouts = () => {
       if (this.#now > this.#dueAt) this.#sample()
@@ -53,7 +46,7 @@ export class Server {
 
   /** The node's measure of its load. */
   get waitMs(): Millis {
-    return Math.max(this.#lagMs, this.#unreadMs, this.#queue?.waitMs(this.#now) ?? 0)
+    return Math.max(this.#lagMs, this.#unreadMs, this.#queue.waitMs(this.#now))
   }
 
   /** A request arrives on an open connection. @param settle gets the node's answer, even if the client has left */
@@ -74,9 +67,8 @@ export class Server {
     const queue = this.#queue
     const isGone = (): boolean => this.#now >= client.leavesAt
     this.cpu.charge('messageMs')
-    // Every release drops the write of a client that has left.
+    // A node drops the write of a client that has left.
     if (client.request.op !== 'get' && isGone()) return
-    if (queue === undefined) return this.#start(client)
     if (this.#unreadMs >= BEHIND_MS && isGone()) return
     const start = (ended: (now: Millis) => void): void => this.#start(client, ended)
     const drop = (why: 'refused' | 'gone'): void => {
@@ -88,11 +80,11 @@ export class Server {
     this.#advanceQueue()
   }
 
-  #start({ request, leavesAt, settle }: Client, ended?: (now: Millis) => void): void {
+  #start({ request, leavesAt, settle }: Client, ended: (now: Millis) => void): void {
     const { id } = this.host
     const caller = {
       answered: (response: ClientResponse): void => {
-        ended?.(this.#now)
+        ended(this.#now)
         this.#advanceQueue()
         settle(response.ok ? 'ok' : response.failure.code)
       }
@@ -104,7 +96,7 @@ export class Server {
 
   #advanceQueue(): void {
     const queue = this.#queue
-    if (queue !== undefined && queue.size > 0) this.cpu.run(() => queue.advance(this.#now))
+    if (queue.size > 0) this.cpu.run(() => queue.advance(this.#now))
   }
 
   #scheduleSample(): void {
@@ -121,10 +113,6 @@ export class Server {
     this.#lastSampleMs = lateMs
     this.#lagMs += LATEST_WEIGHT * (Math.min(lateMs, LONGEST_SAMPLE_MS) - this.#lagMs)
     this.#scheduleSample()
-    if (this.#queue === undefined) {
-      if (lateMs >= STALL_MS) this.host.take({ type: 'peer.delayed' } as Input)
-      return
-    }
     this.#tellLoad(lateMs)
     this.#queue.sampled(this.#lagMs, this.#now)
     this.#advanceQueue()

@@ -1,11 +1,11 @@
 // A storm: a simulated cluster of slow nodes serves a steady load, a trigger disturbs it for a while, and the load continues. Requests arrive whether or
-// not earlier ones were answered. The result depends only on the settings and the rules.
+// not earlier ones were answered. The result depends only on the settings.
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { NODE_DEFAULTS, Node } from '@halley/cores'
 import { type ClientResponse, createPrng, encodeValue, type Key, type Millis, type Prng } from '@halley/model'
 import { Cpu, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import { beginHealthChecks } from './health-checks.ts'
-import type { Rules } from './rules.ts'
 import { type Outcome, PATIENCE_MS, Server } from './server.ts'
 
 export const STORM_DEFAULTS = {
@@ -62,7 +62,6 @@ interface Second {
 
 export class Storm {
   readonly #settings: StormSettings
-  readonly #rules: Rules
   readonly #prng: Prng
   readonly #world: World
   readonly #names: readonly string[]
@@ -73,22 +72,19 @@ export class Storm {
   #messages: Record<string, number> = {}
   #writes = 0
 
-  constructor(rules: Rules, changes: Partial<StormSettings>) {
+  constructor(changes: Partial<StormSettings>) {
     this.#settings = { ...STORM_DEFAULTS, ...changes }
     const { nodes, seed, placement } = this.#settings
-    this.#rules = rules
-    const level = rules.model.ownPeerVersion('').forms
     this.#prng = createPrng(seed)
     this.#names = Array.from({ length: nodes }, (_, at) => `n${at}`)
     this.#world = emptyWorld({
       seed,
       reach: 'all',
       areAlike: true,
-      node: { ...rules.cores.NODE_DEFAULTS, probationMs: 0, placement },
+      node: { ...NODE_DEFAULTS, probationMs: 0, placement },
       links: { latency: { leastMs: 0.5, spreadMs: 1, slowChance: 0, slowMs: 0 } },
       overlay: { refreshMs: 60_000 },
-      presence: { forms: Object.fromEntries(this.#names.map((name) => [name, level])) },
-      build: (init) => new rules.cores.Node(init),
+      build: (init) => new Node(init),
       listen: (event) => this.#note(event)
     })
   }
@@ -131,8 +127,8 @@ export class Storm {
       world.add(name, this.#names.slice(0, at), { offsetMs: 0, drift: 0 })
     await this.#pass(3_000)
     for (const host of world.hosts.values()) {
-      const server = new Server(world, host, new Cpu(world.agenda, FREE), this.#rules)
-      beginHealthChecks(world, server, this.#rules, this.#prng.fork(host.id))
+      const server = new Server(world, host, new Cpu(world.agenda, FREE))
+      beginHealthChecks(world, server, this.#prng.fork(host.id))
       this.#servers.push(server)
     }
     for (let round = 0; round < this.#settings.keys; round++) {

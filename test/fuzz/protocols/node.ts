@@ -82,7 +82,7 @@ export const node: Prepare = async (session, peers) => {
     if (!isOdd || (!place.isSealed && 'members' in valid)) return wire.writeFrame(encodeMessage(valid), valid)
     // The encoder and the decoder refuse most mutations. Those that pass both are the ones that reach the cores.
     for (;;) {
-      const intact = encoded(odd(random, valid, true), random.chance(0.3))
+      const intact = encoded(odd(random, valid, true))
       if (intact === undefined) continue
       const frame = place.isSealed && random.chance(0.1) ? damaged(random, intact) : intact
       const message = decoded(frame)
@@ -238,9 +238,9 @@ function harmlessAnswer({ type, id }: Message): Message | undefined {
   }
 }
 
-function encoded(message: Message, isLegacy: boolean): Uint8Array | undefined {
+function encoded(message: Message): Uint8Array | undefined {
   try {
-    return encodeMessage(message, isLegacy)
+    return encodeMessage(message)
   } catch {
     return undefined
   }

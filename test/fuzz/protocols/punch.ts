@@ -1,12 +1,9 @@
-// Hole punching: the conversation over a relayed connection, begun by either side, and the packets to the node's UDP socket.
-import { LEVELS } from '@halley/model'
-import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { PUNCH_PROTOCOL, RELAYED_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
 import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
 import { StreamConnection } from '../../../packages/dht/network/src/reach/stream-connection.ts'
 import { bytes, damaged, odd, oddText, textOf } from '../odd.ts'
-import { addressOf, keyFrom } from '../peers.ts'
+import { addressOf } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'
 import type { Target } from '../target.ts'
 import { type Endpoint, gone, HANDSHAKE_BEATS, streamOn, Udp, Wire } from '../wire.ts'
@@ -31,14 +28,10 @@ export const punch: Prepare = async (session, peers) => {
       })
     )
   }
-  await peers.answer('punch', PUNCH_PROTOCOL, (turn, wire) => converse(turn, wire, false))
 
-  /** Connects a stranger with the node through a member. @param isFollower whether the node is to begin the punching */
-  async function relayedTo(turn: Turn, node: Target, isFollower: boolean) {
-    let key = await keyFrom(turn.random)
-    while (node.id < peerIdFromPrivateKey(key).toString() !== isFollower) key = await keyFrom(turn.random)
-    // A node that was dialled begins only with an earlier release.
-    const stranger = await peers.stranger(turn, key, isFollower ? LEVELS.release07 : undefined)
+  /** Connects a stranger with the node through a member. */
+  async function relayedTo(turn: Turn, node: Target) {
+    const stranger = await peers.stranger(turn)
     const relay = await peers.borrow(turn)
     const stream = await peers.stream(turn, node, RELAYED_PROTOCOL, relay)
     const wire = Wire.over(turn, stream)
@@ -55,8 +48,8 @@ export const punch: Prepare = async (session, peers) => {
   }
 
   return {
-    marks: ['seen', 'offer', 'begins', 'knock', 'found'],
-    turns: 4,
+    marks: ['seen', 'offer', 'knock', 'found'],
+    turns: 2,
     async talk(turn, node, number) {
       const at = endpointOf(node.addresses[0] as string)
       const udp = await socketFor(turn)
@@ -65,19 +58,15 @@ export const punch: Prepare = async (session, peers) => {
       await udp.next(turn, (packet) => String(packet).startsWith('seen '))
       turn.reached('seen')
       if (number % 2 === 1)
-        return converse(turn, await peers.open(turn, node, PUNCH_PROTOCOL, await peers.borrow(turn)), true)
-      const isFollower = number % 4 === 0
-      const relayed = await relayedTo(turn, node, isFollower)
-      if (isFollower) await turn.pause(HANDSHAKE_BEATS)
-      else await converse(turn, Wire.over(turn, await streamOn(turn, relayed, PUNCH_PROTOCOL)), true)
+        return converse(turn, await peers.open(turn, node, PUNCH_PROTOCOL, await peers.borrow(turn)))
+      const relayed = await relayedTo(turn, node)
+      await converse(turn, Wire.over(turn, await streamOn(turn, relayed, PUNCH_PROTOCOL)))
     }
   }
 }
 
-/** @param isFirst whether the fuzzer has begun */
-async function converse(turn: Turn, wire: Wire, isFirst: boolean): Promise<void> {
+async function converse(turn: Turn, wire: Wire): Promise<void> {
   const { random } = turn
-  if (!isFirst) turn.reached('begins')
   const udp = await socketFor(turn)
   const token = bytes(random, 8).toString('hex')
   const others = [
@@ -88,7 +77,7 @@ async function converse(turn: Turn, wire: Wire, isFirst: boolean): Promise<void>
   wire.say(random.chance(0.4) ? own : odd(random, own))
   const offer = JSON.parse(String(await wire.readPrefixed(HANDSHAKE_BEATS)))
   turn.reached('offer')
-  for (const speaks of [isFirst, !isFirst, isFirst])
+  for (const speaks of [true, false, true])
     if (speaks) wire.say(random.chance(0.95) ? {} : odd(random, {}))
     else await wire.hear()
   const [, from] = await udp.next(turn, (packet) => String(packet).startsWith('knock '))

@@ -18,10 +18,10 @@ export function steadyMs(): number {
   return ORIGIN_MS + PERFORMANCE.now()
 }
 
-/** The CPU time of this thread in microseconds, or undefined before Node 22.19. It may lag by one tick of the kernel. */
-export function threadMicros(): number | undefined {
-  const usage = process.threadCpuUsage?.()
-  return usage && usage.user + usage.system
+/** The CPU time of this thread in microseconds. It may lag by one tick of the kernel. */
+export function threadMicros(): number {
+  const { user, system } = process.threadCpuUsage()
+  return user + system
 }
 
 /** The CPU time of all threads of this process, in microseconds. */

@@ -229,7 +229,7 @@ export class Client {
       const put = this.#putRequest(key, { ...(ttl === 'keep' ? others : options), value })
       const set = {
         // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. A put with `over` always has conditions, even
-        // empty ones, because 0.3.0 reads `over` only with them (dht/model/src/legacy/conditions.ts).
+        // empty ones, because 0.3.0 reads `over` only with them (dht/model/src/old-data/conditions.ts).
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),

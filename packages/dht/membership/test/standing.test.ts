@@ -22,7 +22,6 @@ class Observer {
   readonly effects: StandingEffect[] = []
   down = ''
   /** Nodes of a release that does not say whether a node is new. */
-  older = ''
   /** The copies that a handover has not moved. */
   left = 0
   #now = 0
@@ -35,7 +34,6 @@ class Observer {
       tenures: new Tenures({ self: 'S', options: { graceMs: 0 }, now, wall: now }),
       isFresh,
       isDown: (node) => this.down.includes(node),
-      readsEarly: (node) => !this.older.includes(node),
       now,
       emit: (effect) =>
         effect.type === 'vacate' ? this.standing.vacated(this.left) : this.effects.push(effect)
@@ -186,24 +184,22 @@ test('a home is early until it meets copies: anywhere at its arrival, and later 
     among(`S${TWENTY}`, 10_000).sees(`S${TWENTY}A`).sees('SaA'),
     among('Sa', MEETING_MS, 2)
   ])
-    assert.equal(node.standing.isEarly('a'), true)
+    assert.equal(node.standing.isEarly(), true)
   for (const node of [
     among(`S${TWENTY}A`),
     among('Sa', 10_000).sees('SaA'),
     among('Sa', 0, 2),
-    among('Sa', TRANSITION_MS),
-    Object.assign(among('Sa'), { older: 'a' })
+    among('Sa', TRANSITION_MS)
   ])
-    assert.equal(node.standing.isEarly('a'), false)
+    assert.equal(node.standing.isEarly(), false)
 })
 
-test('a late node knows latecomers by their word, and any other by when it met them', () => {
+test('a late node knows latecomers by their word, and any other node by when it met them', () => {
   const latecomers = (node: Observer, ms = 0): string => {
     const { standing } = node.sees('SAb', 10_000).sees('SAbC', ms)
     return [...'SAbC'].filter((id) => standing.isLatecomer(id)).join('')
   }
   assert.equal(latecomers(new Observer()), 'Sb')
-  assert.equal(latecomers(Object.assign(new Observer(), { older: 'C' })), 'SbC')
   assert.equal(latecomers(new Observer({}, false)), 'C')
   assert.equal(latecomers(new Observer(), TRANSITION_MS - 1), 'C')
   assert.equal(latecomers(new Observer(), TRANSITION_MS), '')
@@ -259,7 +255,7 @@ test('a node with N successors waits for no newcomer, and says farewell to the n
 test('a node is not early before it knows the homes, or once it hands over', () => {
   const leaver = among('Sabc')
   leaver.standing.leave()
-  for (const { standing } of [new Observer(), leaver]) assert.equal(standing.isEarly('a'), false)
+  for (const { standing } of [new Observer(), leaver]) assert.equal(standing.isEarly(), false)
 })
 
 test('a late node does not take a node that it has yet to meet for a former home', () => {

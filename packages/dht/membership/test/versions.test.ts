@@ -1,16 +1,17 @@
-// Which protocol level a node may use, as its peers come and go.
+// Which protocol level a node may use, as its peers come and go. The node has a level above OLDEST_PEER here.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { OLDEST_PEER, OWN_LEVEL } from '@halley/model'
+import { OLDEST_PEER } from '@halley/model'
 import { PeerVersions, type PeerVersionsInit, type StoredVersions } from '../src/peers/versions.ts'
 
 const OLD = OLDEST_PEER
-const NEW = { version: '0.5.0', forms: OWN_LEVEL }
+const OWN_LEVEL = OLD.forms + 1
+const NEW = { version: 'new', forms: OWN_LEVEL }
 
 const MINUTE = 60_000
 
 function started(cluster: PeerVersionsInit['cluster'], stored?: StoredVersions): PeerVersions {
-  const versions = new PeerVersions({ self: 'self', cluster, stored })
+  const versions = new PeerVersions({ self: 'self', cluster, stored }, OWN_LEVEL)
   versions.started(0)
   return versions
 }
@@ -21,16 +22,6 @@ function ringOf(others: readonly string[], stored?: StoredVersions): PeerVersion
   return versions
 }
 
-it('a peer that is still being probed is answered in its own forms, but is no member', () => {
-  const versions = started('private overlay')
-  versions.claimed('new', NEW)
-  versions.claimed('old', OLD)
-  assert.deepEqual(
-    [versions.reads('new', OWN_LEVEL), versions.readByAll(), versions.hasMet('new')],
-    [true, OWN_LEVEL, false]
-  )
-})
-
 for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
   describe(`versions in each kind of cluster: ${cluster}`, () => {
     const withPeers = () => (cluster === 'ring' ? ringOf(['a', 'b']) : started(cluster))
@@ -40,7 +31,7 @@ for (const cluster of ['ring', 'private overlay', 'open overlay'] as const)
       assert.equal(versions.readByAll(), OWN_LEVEL)
     })
 
-    it('the level rises with the last upgrade, and falls with the first downgrade', () => {
+    it('the level rises with the last upgrade, and falls with the first rollback', () => {
       const versions = withPeers()
       const levels = (
         [
@@ -73,7 +64,7 @@ describe('versions in a ring', () => {
 
   it('a member that was never met counts as the oldest release that may join, and so does one that was older', () => {
     assert.equal(ringOf(['a']).readByAll(), OLD.forms)
-    assert.equal(ringOf(['a'], new Map([['a', { version: '0.2.0', forms: 20 }]])).readByAll(), OLD.forms)
+    assert.equal(ringOf(['a'], new Map([['a', { version: 'outdated', forms: 20 }]])).readByAll(), OLD.forms)
   })
 
   it('a node counts from when it joins until it is removed', () => {

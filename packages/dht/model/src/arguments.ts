@@ -17,7 +17,7 @@ export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
   return args.map((arg) => (!isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)))
 }
 
-/** The arguments for older nodes, which know no marks: trailing undefined arguments are omitted, and the other undefined ones become null. */
+/** The arguments for stored classes that know no marks: trailing undefined arguments are omitted, and the other undefined ones become null. */
 export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
   return Array.from(args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1), (arg) => arg ?? null)
 }
@@ -25,7 +25,7 @@ export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null
 type Mark = { readonly $undefined: true | Mark }
 
 /** Bounds the recursion of `isMark`, because an argument may contain itself. No valid value is nested this deeply. */
-const LEVELS = 100
+const DEPTH = 100
 
 export function hasMarks(args: readonly unknown[]): boolean {
   for (const arg of args) if (isMark(arg)) return true
@@ -33,7 +33,7 @@ export function hasMarks(args: readonly unknown[]): boolean {
 }
 
 function isMark(arg: unknown, level = 0): arg is Mark {
-  if (typeof arg !== 'object' || arg === null || !Object.hasOwn(arg, '$undefined') || level > LEVELS)
+  if (typeof arg !== 'object' || arg === null || !Object.hasOwn(arg, '$undefined') || level > DEPTH)
     return false
   const { $undefined: inner, ...others } = arg as { $undefined: unknown }
   return (

@@ -3,7 +3,7 @@
 // (packages/ordered/order/src/objects/receipts.ts).
 import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
-import { toLegacyRequest } from './legacy/conditions.ts'
+import { toLegacyRequest } from './old-data/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
 import type { Attempt, Caller, ClientRequest, InspectRequest, PutRequest } from './request.ts'
 import type { ClientResponse, Reply } from './response.ts'

@@ -3,7 +3,7 @@
 // and nobody can guess it.
 //
 //   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80 random bits
-//   128 random bits                   from nodes of Halley's first release, which do not say until when
+//   128 random bits                   without a deadline
 //
 // The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
 import { CAPABILITY_CHARACTERS } from './limits.ts'

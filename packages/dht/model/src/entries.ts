@@ -96,7 +96,7 @@ export function isPublicKey(text: unknown): text is string {
 const SMALL_ORDER =
   /^(?:A[AQ]A{38}|7[Pfv]_{38}|JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T|xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5Ks)/
 
-/** Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are valid (small-order.ts). */
+/** Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are valid (old-data/small-order.ts). */
 export function isWeakKey(publicKey: string): boolean {
   return SMALL_ORDER.test(publicKey)
 }
@@ -193,7 +193,7 @@ export function rulesOf(entries: readonly SignedEntry[]): SignedRules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
-// Earlier releases of Halley take rules with an unknown property for a forgery. So `guestBytes` is signed as a comment at the end of the validator.
+// `guestBytes` is signed as a comment at the end of the validator, because stored signatures cover that form.
 const GUEST_BYTES = /\n\/\/ guestBytes: (\d{1,16})$/
 
 /** Rules in the form in which they are signed. */

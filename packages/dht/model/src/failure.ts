@@ -84,7 +84,7 @@ export const FAILURES = {
   },
   READ_UNSUPPORTED: {
     means:
-      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open or has a node that is [too old](../../CHANGELOG.md)',
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open',
     advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
   },
   INSTANCE_UNREACHABLE: {
@@ -377,8 +377,7 @@ export function isTemporary(code: string): boolean {
 
 /**
  * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would have to run or to change the
- * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code. It is named
- * after the hedged gets of version 0.1, and is kept because nodes send it.
+ * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code.
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 

@@ -79,8 +79,8 @@ export const LARGE_RECORD_BYTES = 2 * LARGE_SIBLINGS_BYTES + 64 * KiB
 export const STORED_VALUE_BYTES = 9 * 1024 * KiB
 
 /**
- * Largest frame that a node reads, in bytes: whatever a disk can hold, and its envelope. Nodes of 0.3.0 read only LARGE_RECORD_BYTES and an
- * envelope, so nothing larger is sent, except the entries that they have left in a Raft log.
+ * Largest frame that a node reads, in bytes: whatever a disk can hold, and its envelope. A node sends at most
+ * LARGE_RECORD_BYTES and an envelope, except for the oversized entries that a stored Raft log may have.
  */
 export const FRAME_BYTES = STORED_VALUE_BYTES + 64 * KiB
 

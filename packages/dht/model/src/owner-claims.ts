@@ -1,7 +1,6 @@
 // What a request says about owners (record/ownership.ts): the owner's claim, and the owner that a reader demands.
 import { isPublicKey, isWeakKey } from './entries.ts'
 import { ModelError } from './errors.ts'
-import type { Failure } from './failure.ts'
 import { PLAIN_VALUE_BYTES } from './limits.ts'
 import { type OwnerClaim, ownerTerms } from './record/ownership.ts'
 import type { ClientRequest, Conditions, InspectRequest, PutRequest } from './request.ts'
@@ -31,17 +30,6 @@ export function conditionsOf(request: AnyRequest): Conditions | undefined {
 
 export function demandedOwner(request: AnyRequest): string | undefined {
   return (request as PutRequest).ownedBy
-}
-
-/** Whether only a node of 0.7.0 or later can read the request. */
-export function namesOwner(request: AnyRequest): boolean {
-  return (claimOf(request) ?? demandedOwner(request)) !== undefined
-}
-
-export const OWNERS_UNSUPPORTED: Failure = {
-  code: 'CONDITIONS_UNSUPPORTED',
-  message:
-    'the nodes of this key run a version before 0.7.0, which knows no owners of objects; nothing was done'
 }
 
 /** The terms that the claim has to be signed with. @throws ModelError if the value is malformed */

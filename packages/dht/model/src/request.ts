@@ -156,7 +156,7 @@ export interface GetRequest extends Extensible {
 
 /**
  * A call of a method of a class. It is answered with a GetResponse, whose reply is the result. Between nodes, and in a user's proof, it has
- * the form of a get with a payload, which is how all releases of Halley send it.
+ * the form of a get with a payload.
  */
 export interface CallRequest extends Extensible {
   readonly op: 'call'
@@ -184,7 +184,7 @@ export interface DeleteRequest extends Extensible {
   readonly payload?: EncodedValue
   /** The context of an earlier get or put: the versions that it knows are deleted. Without it all versions are deleted. */
   readonly context?: VersionVector
-  /** As for a get. Releases before 0.6.0 cannot read it. */
+  /** As for a get. */
   readonly pin?: string
   /** The public key that the object is expected to belong to. As with a pin, no other object is run. */
   readonly ownedBy?: string

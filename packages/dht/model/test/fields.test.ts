@@ -93,11 +93,10 @@ test("a field has its length wherever it lies in the writer's buffer", () => {
   }
 })
 
-test("a later release's fields of a version count as storage, and are not sent to 0.3.0", () => {
+test("a later release's fields of a version count as storage", () => {
   const plain = record('{a1} a1=x')
   const before = plain.siblings[0] as Sibling
   const later = { ...before, unknownFields: '0203616263' }
   assert.equal(siblingBytes(later), siblingBytes(before) + 6)
   assert.deepEqual(decodeRecord(encodeRecord({ ...plain, siblings: [later] })).siblings, [later])
-  assert.deepEqual(decodeRecord(encodeRecord({ ...plain, siblings: [later] }, true)), plain)
 })

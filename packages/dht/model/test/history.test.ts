@@ -1,4 +1,4 @@
-// Tests histories and the rules that read them, where the test network cannot reach: earlier releases, limits, and many random partitions.
+// Tests histories and the rules that read them, where the test network cannot reach: copied histories, limits, and many random partitions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '../src/prng.ts'
@@ -128,7 +128,7 @@ it('two equal changes do not yield to a version that continues only one of them'
   assert.deepEqual(met(both, write(twin, 2, state('later'))), ['later 1', 'letter 1'])
 })
 
-it('a write of an earlier release, which copies the history, is not taken for unchanged', () => {
+it('a stored write that has copied the history is not taken for unchanged', () => {
   const dot = { actor: actor(2), counter: 2 }
   const old = {
     context: { ...RENEWED.context, [dot.actor]: 2 },

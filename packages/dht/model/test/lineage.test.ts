@@ -1,6 +1,7 @@
 // What a node derives by itself yields to what clients write, and takes no write along. The examples use the notation of words.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { toLegacyRecord } from '../src/old-data/record.ts'
 import { createPrng } from '../src/prng.ts'
 import { hasSeen, isRemnant, writesOf } from '../src/record/lineage.ts'
 import { prune } from '../src/record/pruning.ts'
@@ -34,8 +35,8 @@ function editOf({ siblings }: ObjectRecord, text: string, derived?: Edit['derive
 const after = (record: ObjectRecord, by: string, text: string, derived?: Edit['derived']): ObjectRecord =>
   applyEdits(record, actor(by), [editOf(record, text, derived)])
 
-/** As release 0.3.0 returns the record. */
-const stripped = (record: ObjectRecord): ObjectRecord => decodeRecord(encodeRecord(record, true))
+/** The record as it may be stored: without lineages. */
+const stripped = toLegacyRecord
 
 /** Merges in both directions, and over the wire. */
 function met(a: ObjectRecord, b: ObjectRecord): string {
@@ -135,7 +136,7 @@ it('a client has seen a version if only its timers have changed since', () => {
   )
 })
 
-it('a write of an earlier release, which copies the lineage, is not taken for a tick', () => {
+it('a stored write that has copied the lineage is not taken for a tick', () => {
   const [ticked] = IDLE.siblings as [Sibling]
   const written = { context: vector('a1 b3'), siblings: [{ ...ticked, dot: { ...ticked.dot, counter: 3 } }] }
   assert.equal(met(written, after(FIRST, 'c', '†')), 'c1=† b3=x!timer')
@@ -182,7 +183,7 @@ describe('in random histories', () => {
   }
 
   for (const strips of [false, true])
-    it(`no write is lost${strips ? ', even if release 0.3.0 drops lineages' : ', and none comes back'}`, () => {
+    it(`no write is lost${strips ? ', even if lineages are lost' : ', and none comes back'}`, () => {
       for (let seed = 1; seed <= 400; seed++) {
         const { context, siblings, behind, standing, superseded } = history(seed, strips)
         const held = siblings.flatMap(({ dot }) => behind.get(showDot(dot)) ?? []).map(showDot)

@@ -10,7 +10,7 @@
 // Actors are letters from a to f; on the wire each is its letter sixteen times.
 
 import { sha256 } from '../src/key.ts'
-import { fromLegacyCode, toLegacyHandlers } from '../src/legacy/code.ts'
+import { fromLegacyCode, toLegacyHandlers } from '../src/old-data/code.ts'
 import type { Code } from '../src/record/code.ts'
 import type { ObjectRecord, Sibling } from '../src/record/record.ts'
 import { type Actor, compareDots, type Dot, type VersionVector } from '../src/record/version.ts'
@@ -120,8 +120,8 @@ export function show({ context, siblings }: ObjectRecord): string {
   return [`{${showVector(context)}}`, ...siblings.map(showSibling)].join(' ')
 }
 
-/** The removed fields of an instance, after release 0.3.0 has stored them. */
-export function removedByOldRelease(names: readonly string[]): Code['removed'] {
+/** The removed fields of an instance, with some of their names in a Bloom filter. */
+export function removedWithFilter(names: readonly string[]): Code['removed'] {
   const code: Code = { source: 's', hash: sha256('s'), handlers: ['onGet'] }
   const removed = { fields: names.map((name) => ({ name, hadValue: true })) }
   return fromLegacyCode({ ...code, handlers: toLegacyHandlers({ ...code, removed }) }).removed

@@ -3,13 +3,12 @@
 export { peerAddresses, webSocketOf } from './addresses.ts'
 export {
   CLUSTER_NAME_CHARACTERS,
-  FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
+  NO_CLUSTER_ID,
   type StoredCluster
 } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from './identity.ts'
-export { useProgramsAddressFormats } from './libp2p/address-formats.ts'
 export type { Channel, ChannelListener, Channels } from './libp2p/channels.ts'
 export type {
   NodeLibp2p,

@@ -353,7 +353,7 @@ class Libp2pNetwork implements Network {
       mayPart: (peer) =>
         cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.dependsOn(peer)
     })
-    const slowLines: SlowLines = new SlowLines(host, agent, {
+    const slowLines: SlowLines = new SlowLines(host, {
       send: (peer, frame) => this.#links.send(peer, frame),
       onSlow: (peer) => {
         this.#silence.heard(peer)
@@ -397,12 +397,13 @@ class Libp2pNetwork implements Network {
       onAdmitted: (connection, identified) => {
         reachability.onAdmitted(connection, identified)
         this.#bridges.onAdmitted(connection, identified)
-        if (identified.protocols.includes(HALLEY_PROTOCOL)) {
-          slowLines.onAdmitted(connection, identified.agentVersion)
+        const speaksHalley = identified.protocols.includes(HALLEY_PROTOCOL)
+        if (speaksHalley) {
+          slowLines.onAdmitted(connection)
           upgradeToDirect(connection, identified)
+          this.#links.onAdmitted(connection)
         }
-        this.#links.onAdmitted(connection, identified.agentVersion)
-        this.#moves.onAdmitted(connection, identified.agentVersion)
+        this.#moves.onAdmitted(connection, speaksHalley)
       },
       hasParted: (peer) => this.#idle.hasParted(peer),
       onExpired: (peer) => this.#overlay.onEvicted(peer),
@@ -509,7 +510,7 @@ class Libp2pNetwork implements Network {
     this.#access.declareRole()
     events.onRole?.(this.self, !isVisitor)
     if (isVisitor) return
-    // A visiting node hides its addresses from nodes of 0.3.0 (libp2p/identify.ts), so it sends them now.
+    // A home offers Kademlia, which a visiting node may have left out (libp2p/identify.ts).
     void this.#host.services.push.push()
     void this.#overlay.join()
   }

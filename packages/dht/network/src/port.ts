@@ -116,7 +116,7 @@ export interface PeerView {
 }
 
 export interface ClusterView {
-  /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with Halley's first release. */
+  /** Undefined until the node has met others, or has given up waiting for them. `none`: its data folders have no id. */
   readonly id?: string
   /** The name of the cluster, if it has one. */
   readonly name?: string
@@ -183,8 +183,6 @@ export interface NetworkEvents {
   onDisconnected(peer: NodeId): void
   /** Called instead of `onDisconnected` if both nodes have closed their connection as idle, or are visiting nodes. The next frame opens another. */
   onParted?(peer: NodeId): void
-  /** A peer has passed the handshake, but has yet to show that it is a node. Its frames arrive meanwhile, and the answers must suit its release. */
-  onProbing?(peer: NodeId, agent: string): void
   /** A home without a connection has answered a lookup, and is new or has another agent string. It counts like a peer that has parted. */
   onSighted?(peer: NodeId, agent: string): void
   /** A connected peer, or this node, has become a home or a visiting node. Also called when a visiting node connects. */

@@ -33,7 +33,7 @@ const PEERS = await Promise.all(
   Array.from({ length: 23 }, async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519')))
 )
 const [ANN, BEN] = PEERS as [PeerId, PeerId]
-const AGENT = 'halley/0.6.0 forms/38'
+const AGENT = 'halley/usual'
 const [TCP, UDP] = ['/ip4/192.0.2.1/tcp/4001', '/ip4/192.0.2.1/udp/4001']
 const LOCAL = { from: '/ip4/127.0.0.1/tcp/9', addresses: ['/ip4/127.0.0.1/tcp/4001'] }
 const bytesOf = (address: string) => Buffer.from(multiaddr(address).bytes)
@@ -48,7 +48,6 @@ function answersOf(changed: Partial<Report> = {}, named: readonly PeerId[] = [])
 interface Arrival {
   readonly from?: string
   readonly addresses?: string[]
-  readonly agent?: string
   readonly direct?: boolean
   readonly direction?: string
 }
@@ -88,7 +87,8 @@ function setUp(t: TestContext, smallNetwork = 0) {
     onAddresses: (_: string, addresses: string[]) => world.told.push(`at ${addresses}`)
   } as never)
   const datagrams = new Datagrams({
-    ...{ host, table, roster, named, presence, smallNetwork, privateKey: KEY.raw, cluster: {} },
+    ...{ host, table, roster, named, presence, smallNetwork, privateKey: KEY.raw },
+    cluster: { whyOutdated: (agent: string) => (agent === 'halley/outdated' ? 'it is too old' : undefined) },
     credentials: () => ({ id: 'one', keys: [] }),
     asHome: () => ({ agent: AGENT }),
     onGrown: () => world.grown++
@@ -97,7 +97,7 @@ function setUp(t: TestContext, smallNetwork = 0) {
 
   function connect(
     peer: PeerId,
-    { from = '/ip4/192.0.2.1/tcp/9', addresses = [TCP], agent = AGENT, ...rest }: Arrival = {}
+    { from = '/ip4/192.0.2.1/tcp/9', addresses = [TCP], ...rest }: Arrival = {}
   ) {
     const remoteAddr = multiaddr(from)
     const connection = {
@@ -110,7 +110,7 @@ function setUp(t: TestContext, smallNetwork = 0) {
     } as Connection
     connections.push(connection)
     roster.reached(`${peer}`, addresses, 0)
-    datagrams.onHome(connection, agent, addresses)
+    datagrams.onHome(connection, addresses)
     return connection
   }
   return {
@@ -147,8 +147,7 @@ describe('the test of a home', () => {
       [{ addresses: [TCP, `/ip4/192.0.2.2/tcp/1/p2p/${BEN}/p2p-circuit`] }],
       [{ addresses: ['/dns4/a.example/tcp/4001'], from: '/dns4/a.example/tcp/4001' }],
       [{ direct: false }],
-      [{ from: `${UDP}/p2p/${ANN}` }],
-      [{ agent: 'halley/0.5.0 forms/37' }]
+      [{ from: `${UDP}/p2p/${ANN}` }]
     ]
     for (const [changed, expected] of cases) {
       connect(ANN)
@@ -189,7 +188,7 @@ describe('the test of a home', () => {
     world.reply = untilAborted
     const connection = connect(ANN)
     const { signal } = world.exchanges[1]!
-    datagrams.onHome(connection, AGENT, ['/ip4/192.0.2.1/tcp/4002'])
+    datagrams.onHome(connection, ['/ip4/192.0.2.1/tcp/4002'])
     await pass(4_999)
     assert.deepEqual([signal.aborted, sent().length], [false, 2])
     await pass(1)
@@ -247,18 +246,18 @@ describe('a question', () => {
     world.reply = () => answersOf()
     await ask(ANN)
     assert.deepEqual([world.told.splice(0), sent().at(-1)], [[`table ${TCP},${UDP}`], 'ask 192.0.2.1 4001'])
-    const [agent, moved] = ['halley/0.7.0 forms/39', '/ip4/192.0.2.1/tcp/1']
+    const [agent, moved] = ['halley/later', '/ip4/192.0.2.1/tcp/1']
     world.reply = () => answersOf({ agent, addresses: [bytesOf(moved)] })
     await ask(ANN)
     assert.deepEqual(world.told, [`at ${moved}`, agent, `table ${moved},${UDP}`])
     assert.equal(roster.get(`${ANN}`)!.metAs, 'late')
   })
 
-  it('counts for nothing if the report is missing or invalid, of an older node, of a visitor, or late', async (t) => {
+  it('counts for nothing if the report is missing or invalid, of an outdated node, of a visitor, or late', async (t) => {
     const { name, ask, world, roster, presence } = setUp(t)
     name(ANN)
     const odd = [
-      { agent: 'halley/0.5.0 forms/37' },
+      { agent: 'halley/outdated' },
       { addresses: [bytesOf('/unix/a')] },
       { nearest: Uint8Array.of(255) }
     ]

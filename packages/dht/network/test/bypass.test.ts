@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { after, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { formatPeerVersion, LEVELS } from '@halley/model'
 import { until } from '../../../../test/support/wait.ts'
 import { BYPASS_BYTES, READS_BEFORE_INVITATION } from '../src/libp2p/bypass.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
@@ -11,8 +10,6 @@ import { type End, ROUTES } from './routes.ts'
 import { stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
-
-const agentOf = (forms: number): string => formatPeerVersion({ version: '1.0.0', forms })
 
 /** One end of a connection, with the layers below its streams. Its frames are numbered. */
 function sideOf(t: TestContext, own: End, other: End) {
@@ -47,7 +44,7 @@ function sideOf(t: TestContext, own: End, other: End) {
 }
 
 async function connect(t: TestContext, route = 'TCP', options: Tuning = {}) {
-  const [near, far] = await ROUTES[route]![0]({ agent: agentOf(LEVELS.release09), ...options })
+  const [near, far] = await ROUTES[route]![0](options)
   t.after(() => Promise.all([near.network.stop(), far.network.stop()]))
   await near.events.until(
     'the two to meet',
@@ -81,11 +78,6 @@ for (const route of Object.keys(ROUTES)) {
     assert.equal(writer.sideMessages.callCount() === 0, isRelayed)
   })
 }
-
-it('an earlier release gets no side message', async (t) => {
-  const sides = await converse(await connect(t, 'TCP', { agent: agentOf(LEVELS.release08) }))
-  for (const { sideMessages } of sides) assert.equal(sideMessages.callCount(), 0)
-})
 
 it('a short conversation costs no invitation', async (t) => {
   const sides = await converse(await connect(t), 3)

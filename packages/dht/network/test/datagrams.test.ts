@@ -71,7 +71,7 @@ async function visit(first: Network, homes: readonly Network[], options?: Tuning
 
 const portOf = (node: Network) => endpointOf(node.addresses()[0]!).port
 
-/** Asks as release 0.6.0 would, on terms that do not come from the node's own code. Resolves to undefined if the node is silent. */
+/** Asks on terms that do not come from the node's own code. Resolves to undefined if the node is silent. */
 async function askAsStranger(
   t: TestContext,
   node: Network,
@@ -186,13 +186,9 @@ describe('among real nodes', () => {
     await udpSocket(t, port)
   })
 
-  test('nodes with a taken port, with WebSocket and of an older release are named without UDP, and dialled', async (t) => {
+  test('nodes with a taken port or with WebSocket are named without UDP, and dialled', async (t) => {
     const first = await start()
-    const others = [
-      await startDeaf(t, first),
-      await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] }),
-      await start(first, { agent: 'halley/0.5.0 forms/37' })
-    ]
+    const others = [await startDeaf(t, first), await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })]
     const usual = await start(first)
     const visitor = await visit(first, [usual])
     assert.ok(!others.some((other) => vouchesFor(first, other)))

@@ -5,7 +5,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createIdentity } from '../src/identity.ts'
 import { startHost } from './world.ts'
 
-it('a public address comes after a relay of IPv4 only if it is of IPv4 too, as 0.8.0 advertises it behind a firewall', async (t) => {
+it('a public address comes after a relay of IPv4 only if it is of IPv4 too, which may be behind a firewall', async (t) => {
   const host = await startHost(t)
   const [relay, peer] = [(await createIdentity()).id, (await createIdentity()).id]
   const dial = t.mock.method(host.services.transportManager, 'dial', () =>

@@ -2,12 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import {
-  compareGreetings,
-  FIRST_RELEASE_CLUSTER_ID,
-  type Greeting,
-  readGreeting
-} from '../src/cluster/greeting.ts'
+import { compareGreetings, type Greeting, NO_CLUSTER_ID, readGreeting } from '../src/cluster/greeting.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from '../src/cluster/secret.ts'
 
 function greeting(more: Partial<Greeting> = {}): Greeting {
@@ -36,7 +31,7 @@ const CASES: readonly (readonly [
   ],
   ['the cluster has another id by now', { id: 'a' }, { id: 'b', former: ['a'] }, 'one, taking over'],
   ['this node knows of the change already', { id: 'b', former: ['a'] }, { id: 'a' }, 'one'],
-  ['both of the first release', { id: FIRST_RELEASE_CLUSTER_ID }, { id: FIRST_RELEASE_CLUSTER_ID }, 'one'],
+  ['both from folders without an id', { id: NO_CLUSTER_ID }, { id: NO_CLUSTER_ID }, 'one'],
   ['a name that the others do not have yet', { id: 'a', name: 'x' }, { id: 'a' }, 'one'],
   ['a name typed wrong', { id: 'a', name: 'x' }, { id: 'a', name: 'y' }, 'name'],
   ['a new node with another name', { name: 'x', ...NEW }, { id: 'a', name: 'y' }, 'name'],
@@ -59,7 +54,7 @@ describe('two nodes that meet', () => {
     })
 
   it('come to the same result, and at most one takes over the id of the other', async () => {
-    const id = fc.constantFrom('a', 'b', 'c', FIRST_RELEASE_CLUSTER_ID)
+    const id = fc.constantFrom('a', 'b', 'c', NO_CLUSTER_ID)
     const name = fc.option(fc.constantFrom('x', 'y'), { nil: undefined })
     const any = fc
       .record({

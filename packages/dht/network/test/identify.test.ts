@@ -1,4 +1,4 @@
-// Whom a visitor tells its addresses.
+// What identify and its pushes tell a peer.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'
@@ -6,12 +6,10 @@ import type { Host, HostSettings } from '../src/libp2p/host.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
 import { startHost } from './world.ts'
 
-const [OLD, NEW] = ['halley/0.3.0 forms/35', 'halley/0.4.0 forms/36']
-
 /** A host that identifies each peer, as a node does. `told` has the number of addresses in each answer or push that it got. */
-async function start(t: TestContext, settings: Partial<HostSettings>, protocol = HALLEY_PROTOCOL) {
+async function start(t: TestContext, settings: Partial<HostSettings>) {
   const host = await startHost(t, settings)
-  await host.handle(protocol, () => {})
+  await host.handle(HALLEY_PROTOCOL, () => {})
   const told: number[] = []
   host.addEventListener('peer:identify', ({ detail }) => told.push(detail.listenAddrs.length))
   return { host, told }
@@ -23,27 +21,13 @@ async function meet(one: Host, other: Host): Promise<void> {
   await Promise.all([one.services.identify.identify(outbound), other.services.identify.identify(inbound)])
 }
 
-it('a visitor tells its addresses to nodes, visitors and plain peers, and to a node of 0.3.0 only once it is a home', async (t) => {
-  let isVisitor = true
-  const { host } = await start(t, { agent: NEW, isVisitor: () => isVisitor })
-  const old = await start(t, { agent: OLD })
-  const others = [
-    await start(t, { agent: NEW }),
-    await start(t, { agent: NEW, isVisitor: () => true }),
-    await start(t, { agent: 'js-libp2p' }, '/other/1.0.0')
-  ]
-  for (const peer of [old, ...others]) await meet(peer.host, host)
-  for (const { told } of others) await until(() => told.includes(1), 'the address')
-
-  for (const { told } of others) told.length = 0
+it('a visiting node tells its addresses, also in a push', async (t) => {
+  const [{ host }, peer] = [await start(t, { isVisitor: () => true }), await start(t, {})]
+  await meet(peer.host, host)
+  assert.equal(peer.told[0], 1)
+  peer.told.length = 0
   await host.services.push.push()
-  for (const { told } of others) await until(() => told.includes(1), 'the push')
-  await old.host.services.identify.identify(await old.host.dial(host.peerId))
-  assert.deepEqual(old.told, [0, 0])
-
-  isVisitor = false
-  await host.services.push.push()
-  await until(() => old.told.includes(1), 'the address of the home')
+  await until(() => peer.told.includes(1), 'the push')
 })
 
 it('a peer that is identified late is then told of a new handler, and nobody is told twice', async (t) => {

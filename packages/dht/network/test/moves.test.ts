@@ -35,7 +35,7 @@ async function afterChange(t: TestContext, route: 'kept' | 'changed' | 'gone', o
   )
   // Its polls would undo the change.
   moves.stop()
-  moves.onAdmitted(connection)
+  moves.onAdmitted(connection, true)
   const own = {
     address: ownAddress!,
     cidr: null,
@@ -64,7 +64,7 @@ test('a silent connection whose route has changed is given up soon, and the peer
   t.mock.timers.reset()
   const told = t.mock.fn()
   await peer.handle(MOVED_PROTOCOL, () => told())
-  moves.onAdmitted(await laptop.dial(peer.getMultiaddrs()))
+  moves.onAdmitted(await laptop.dial(peer.getMultiaddrs()), true)
   await until(() => told.mock.callCount() === 1, 'the notice')
 })
 

@@ -127,28 +127,27 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
     }
   })
 
-  it('the dialler begins the punch, but with an earlier release the node with the smaller id does', async () => {
-    const punched: string[] = []
-    for (const level of [39, 40])
-      for (const [remotePeer, direction] of [
-        ['a', 'outbound'],
-        ['c', 'inbound']
-      ]) {
-        const relayed = { remotePeer, direction, status: 'open' }
-        const host = { peerId: 'b', getConnections: () => [relayed] }
-        const punch = { through: async () => punched.push(`${level} ${direction}`) > 0 }
-        const identified = { protocols: [], listenAddrs: [], agentVersion: `halley/x forms/${level}` }
-        directUpgrader(host as never, {} as never, punch as never)(relayed as never, identified)
-        relayed.status = 'closed'
-      }
+  it('the dialler begins the punch', async () => {
+    const punched: unknown[] = []
+    for (const [remotePeer, direction] of [
+      ['a', 'outbound'],
+      ['c', 'inbound']
+    ]) {
+      const relayed = { remotePeer, direction, status: 'open' }
+      const host = { peerId: 'b', getConnections: () => [relayed] }
+      const punch = { through: async () => punched.push(direction) > 0 }
+      const identified = { protocols: [], listenAddrs: [] }
+      directUpgrader(host as never, {} as never, punch as never)(relayed as never, identified)
+      relayed.status = 'closed'
+    }
     await setImmediate()
-    assert.deepEqual(punched, ['39 inbound', '40 outbound'])
+    assert.deepEqual(punched, ['outbound'])
   })
 
   it('a punch does not wait for the dial of a private address, but for that of a public one', async () => {
     const punched: string[] = []
     for (const ip of ['1.2.3.4', '192.168.1.9']) {
-      const relayed = { remotePeer: 'b', status: 'open', direct: false }
+      const relayed = { remotePeer: 'b', status: 'open', direct: false, direction: 'outbound' }
       const host = { peerId: 'a', getConnections: () => [relayed], dial: () => new Promise(() => {}) }
       const upgrade = directUpgrader(
         host as never,

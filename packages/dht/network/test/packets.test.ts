@@ -86,7 +86,7 @@ test('the handshake matches Noise’s published vector', (t) => {
   assert.deepEqual(texts, [...ciphertexts, ...payloads])
 })
 
-test('the packets have the layout that release 0.6.0 reads', () => {
+test('the packets have a fixed layout', () => {
   const { packet, message } = questionOn()
   const check = createHmac('sha256', TERMS.staticKey).update(TERMS.prologue).update(message).digest()
   assert.deepEqual([...packet], [1, ...check.subarray(0, 16), ...message])

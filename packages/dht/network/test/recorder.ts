@@ -11,7 +11,6 @@ export class Recorder implements NetworkEvents {
   readonly connected = new Set<NodeId>()
   /** What each peer said of its program, when it was connected last. */
   readonly agents = new Map<NodeId, string>()
-  readonly probed: { peer: NodeId; framesBefore: number }[] = []
   readonly disconnected: NodeId[] = []
   readonly faults: NetworkError[] = []
   readonly undeliverable: { peer: NodeId; frames: number; reason: NetworkError }[] = []
@@ -31,10 +30,6 @@ export class Recorder implements NetworkEvents {
     this.connected.add(peer)
     this.agents.set(peer, agent)
     this.#wake()
-  }
-
-  onProbing(peer: NodeId): void {
-    this.probed.push({ peer, framesBefore: this.frames.filter(({ from }) => from === peer).length })
   }
 
   onDisconnected(peer: NodeId): void {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { LEVELS } from '@halley/model'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { until } from '../../../../test/support/wait.ts'
 import { byTimeline } from '../src/libp2p/muxer.ts'
@@ -18,11 +17,10 @@ class Watcher extends Recorder {
 }
 
 /** Two nodes. What the near one sends reaches the far one at about 100 kB/s. */
-async function overSlowLine(nearLevel: number) {
+async function overSlowLine() {
   const [atNear, atFar] = [new Watcher(), new Watcher()]
-  const far = await startNode(atFar, { agent: `halley/test forms/${LEVELS.release09}` })
+  const far = await startNode(atFar)
   const near = await startNode(atNear, {
-    agent: `halley/test forms/${nearLevel}`,
     listen: [],
     bootstrap: far.addresses()
   })
@@ -47,7 +45,7 @@ async function overSlowLine(nearLevel: number) {
 it('a long frame that arrives within a quarter of a second is no delay', (t) => {
   const [below, timeline, onSlow] = [new EventTarget(), {}, t.mock.fn()]
   byTimeline.set(timeline as never, { below } as never)
-  const lines = new SlowLines(new EventTarget() as never, `halley/test forms/${LEVELS.release09}`, {
+  const lines = new SlowLines(new EventTarget() as never, {
     send() {},
     onSlow
   })
@@ -64,7 +62,7 @@ it('a line stays slow while TCP may be repeating a lost packet, unless its peer 
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const host = Object.assign(new EventTarget(), { getConnections: () => [] })
   const onSlow = t.mock.fn()
-  const lines = new SlowLines(host as never, `halley/test forms/${LEVELS.release09}`, { send() {}, onSlow })
+  const lines = new SlowLines(host as never, { send() {}, onSlow })
   lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline: {} } as never)
   const reportsAfter = (ms: number): number => {
     for (let passed = 0; passed < ms; passed += 50) t.mock.timers.tick(50)
@@ -83,7 +81,7 @@ describe('on a slow line', { timeout: 120_000 }, () => {
   afterEach(stopAll)
 
   it('both nodes know that a long frame is on its way, and the receipts are not passed on', async () => {
-    const { near, far, atNear, atFar } = await overSlowLine(LEVELS.release09)
+    const { near, far, atNear, atFar } = await overSlowLine()
     near.send(far.self, new Uint8Array(60_000))
     await atFar.until('the frame', () => atFar.frames.length === 1)
     far.send(near.self, bytes('done'))
@@ -92,18 +90,8 @@ describe('on a slow line', { timeout: 120_000 }, () => {
     assert.deepEqual(atNear.texts(), ['done'])
   })
 
-  it('an earlier release gets no receipts', async () => {
-    const { near, far, atNear, atFar } = await overSlowLine(LEVELS.release08)
-    near.send(far.self, new Uint8Array(60_000))
-    await atFar.until('the frame', () => atFar.frames.length === 1)
-    far.send(near.self, bytes('done'))
-    await atNear.until('the answer', () => atNear.texts().includes('done'))
-    assert.ok(atFar.delays > 0)
-    assert.deepEqual([atNear.delays, atNear.texts()], [0, ['done']])
-  })
-
   it('short frames are no delay, so a peer that sends them and answers nothing is given up as usual', async () => {
-    const { near, far, atFar } = await overSlowLine(LEVELS.release09)
+    const { near, far, atFar } = await overSlowLine()
     for (let sent = 1; sent <= 30; sent++) {
       near.send(far.self, new Uint8Array(1_000))
       await atFar.until('the frame', () => atFar.frames.length === sent)

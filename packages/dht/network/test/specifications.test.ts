@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { hkdfSync } from 'node:crypto'
 import { afterEach, describe, it } from 'node:test'
 import { ALWAYS_HOME } from '@halley/membership'
-import { LEVELS } from '@halley/model'
 import { until } from '../../../../test/support/wait.ts'
 import { keyOf } from '../src/cluster/secret.ts'
 import { Asker } from '../src/datagrams/asker.ts'
@@ -36,32 +35,28 @@ it('a message of Kademlia may have unknown fields of fixed width, unless they ar
 describe('among real nodes', { timeout: 120_000 }, () => {
   afterEach(stopAll)
 
-  const key = keyOf('open sesame')
-  for (const [what, level, psk] of [
-    ['a key of its own', LEVELS.release09, hkdfSync('sha256', key, '', 'halley datagram key 1', 32)],
-    ["the handshake's key if an earlier release is connected", LEVELS.release08, key]
-  ] as const)
-    it(`a datagram has ${what}`, async (t) => {
-      const ask = t.mock.method(Asker.prototype, 'ask')
-      const kept = { id: 'one', former: [], isShared: true }
-      const cluster = {
-        kept,
-        secrets: ['open sesame'],
-        placement: 'xor',
-        known: new Set<string>(),
-        isEmpty: () => true,
-        keep() {}
-      }
-      const options = { cluster, smallNetwork: 0, agent: `halley/test forms/${level}` }
-      const first = await startNode(new Recorder(), options)
-      await startNode(new Recorder(), { ...options, bootstrap: first.addresses() })
-      await until(
-        async () => (await Promise.all(ask.mock.calls.map(({ result }) => result))).some(Boolean),
-        'an answer'
-      )
-      for (const call of ask.mock.calls)
-        assert.deepEqual(Buffer.from(call.arguments[0].terms.psk), Buffer.from(new Uint8Array(psk)))
-    })
+  it('a datagram has a key of its own', async (t) => {
+    const psk = hkdfSync('sha256', keyOf('open sesame'), '', 'halley datagram key 1', 32)
+    const ask = t.mock.method(Asker.prototype, 'ask')
+    const kept = { id: 'one', former: [], isShared: true }
+    const cluster = {
+      kept,
+      secrets: ['open sesame'],
+      placement: 'xor',
+      known: new Set<string>(),
+      isEmpty: () => true,
+      keep() {}
+    }
+    const options = { cluster, smallNetwork: 0 }
+    const first = await startNode(new Recorder(), options)
+    await startNode(new Recorder(), { ...options, bootstrap: first.addresses() })
+    await until(
+      async () => (await Promise.all(ask.mock.calls.map(({ result }) => result))).some(Boolean),
+      'an answer'
+    )
+    for (const call of ask.mock.calls)
+      assert.deepEqual(Buffer.from(call.arguments[0].terms.psk), Buffer.from(new Uint8Array(psk)))
+  })
 
   it('a visiting node that cannot be dialled does not offer Kademlia, so that plain peers keep it out of their tables', async (t) => {
     const node = await startNode(new Recorder(), { role: VISITOR, listen: [] })

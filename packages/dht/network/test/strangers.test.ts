@@ -78,11 +78,6 @@ describe('two peers with another quorum', () => {
     const [node, recorder] = await visit(t, 'pong')
     await recorder.until('both', () => new Set(recorder.frames.map(({ from }) => from)).size === 2)
     assert.deepEqual([recorder.misfit, recorder.connected.size], [undefined, 0])
-    // Their frames are answered all the same, for which the owner needs their releases.
-    assert.deepEqual(
-      recorder.probed.map(({ framesBefore }) => framesBefore),
-      [0, 0]
-    )
     assert.deepEqual(await node.closest('key', 3), [node.self])
   })
 
@@ -94,17 +89,6 @@ describe('two peers with another quorum', () => {
 })
 
 describe('a stranger', () => {
-  it('of an earlier release is no home of an open network that has agreed on another quorum', async (t) => {
-    const recorder = new Recorder()
-    const node = await startNode(recorder, { cluster: { ...CLUSTER, isOpen: true }, dialTimeoutMs: 60_000 })
-    for (const [at, greeting] of [{ quorum: [3, 2, 2] }, { quorum: [1, 1, 1] }].entries()) {
-      await greet(await stranger(t, greeting, 'answer'), node, greeting)
-      await recorder.until('the probe', () => recorder.connected.size > at)
-    }
-    const [usual, odd] = [...recorder.connected].map((peer) => node.peers().find(({ id }) => id === peer))
-    assert.deepEqual([usual?.visitor, odd?.visitor], [undefined, true])
-  })
-
   for (const [what, greeting, answer] of [
     ['an id of its own', { id: 'other', isFree: false }, undefined],
     ['a successor of the id', { id: 'other', former: ['own'] }, 'pong']

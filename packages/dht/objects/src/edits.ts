@@ -110,7 +110,7 @@ export function deletion(facts: EventFacts, version: Sibling, supersedes: readon
   if (!hasReplacedCode || isOrdered(facts.key) || facts.isHalfFull?.(version.owner))
     return { supersedes, content: bare }
   const { code, predecessors } = version
-  // Replicas, also those of 0.7.0, vote for every version with code that has not expired (model/src/record/seniority.ts).
+  // Replicas vote for every version with code that has not expired (model/src/record/seniority.ts).
   const content = { ...bare, ...defined({ code, predecessors }), expiresAt: 0 }
   return { supersedes, content, basis: basisOf(facts, version) }
 }

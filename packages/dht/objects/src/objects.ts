@@ -106,8 +106,6 @@ interface ObjectsInit extends InspectionSources {
   readonly isSigned?: IsSigned | undefined
   /** Default: there is none. */
   readonly hasSuccessor?: HasSuccessor
-  /** Whether every node that may have to run an object with these homes knows crdt fields. Default: yes. */
-  readonly knowsCrdt?: (homes: readonly NodeId[]) => boolean
 }
 
 export class Objects {
@@ -152,7 +150,7 @@ export class Objects {
     }
     this.#arrivals = new Arrivals(this.#parts, init.classOf)
     this.#sharedCommits = new SharedCommits(this.#parts)
-    this.#handlerRuns = new HandlerRuns(this.#parts, this.#sharedCommits, init)
+    this.#handlerRuns = new HandlerRuns(this.#parts, this.#sharedCommits, init.hasSuccessor)
     this.#commits = new Commits(this.#parts, this.#sharedCommits)
     this.#results = new Results(this.#parts, init)
   }

@@ -21,16 +21,13 @@ import {
   type ObjectRecord,
   outrankedIn,
   type PeerRules,
-  packLocal,
   parseStub,
   type Replaced,
   RIVALS_MARK,
   type Sibling,
   sameDot,
   sha256,
-  unpackLocal,
-  unpackTicks,
-  withoutOutranked
+  unpackLocal
 } from '@halley/model'
 import type { Outcome } from './invocation.ts'
 import { deploys, pinOf, type TurnRequest } from './turn-request.ts'
@@ -244,14 +241,4 @@ export function withTable(outcome: Outcome, local: EncodedValue | null, born: st
   if (born === null || !outcome.localChanged)
     return { ...outcome, local: encoded(table), localChanged: false }
   return { ...outcome, local: encoded({ ...table, [born]: outcome.local }) }
-}
-
-/** The stored `local` as releases before 0.5.0 read it, which know no table: only the part of the key's object. Undefined if it is no table. */
-export function withoutTable(packed: Uint8Array, record: () => ObjectRecord): Uint8Array | undefined {
-  const tag = [incarnationOf(packed)]
-  const table = tableIn(unpackLocal(tag, packed))
-  if (table === undefined) return undefined
-  const { born = incarnationOf(packed) } =
-    withoutOutranked(record()).siblings.findLast(({ born }) => born in table) ?? {}
-  return packLocal(born, table[born] ?? null, unpackTicks(tag, packed))
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { removedByOldRelease } from '../../model/test/words.ts'
+import { removedWithFilter } from '../../model/test/words.ts'
 import { planUpgrade } from '../src/events/upgrade-plan.ts'
 
-test('a field whose name is in a filter of 0.3.0 counts as lost', () => {
-  const removed = removedByOldRelease(Array.from({ length: 200 }, (_, at) => `aRemovedField${at}`))
+test('a field whose name is in the Bloom filter counts as lost', () => {
+  const removed = removedWithFilter(Array.from({ length: 200 }, (_, at) => `aRemovedField${at}`))
   const none = { valued: [], empty: [], optional: [] }
   const upgrade = planUpgrade([], removed, none, { ...none, valued: ['aRemovedField0', 'fresh'] })
   assert.deepEqual([upgrade.plan.lost, upgrade.plan.added], [['aRemovedField0'], ['fresh']])

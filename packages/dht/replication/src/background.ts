@@ -109,7 +109,6 @@ export interface BackgroundInit extends Parts {
   readonly inFlight: () => number
   readonly confirmedTime: () => Millis | undefined
   readonly leaptMs: () => Millis
-  readonly endsCopiesTogether: (node: NodeId) => boolean
 }
 
 export class Background {
@@ -372,7 +371,7 @@ export class Background {
   /** A background RPC of this node has ended. */
   rpcEnded(peer: NodeId, tookMs: Millis, answer: Message | undefined): void {
     const isServed = answer !== undefined && !(answer.type === 'failed' && isOverload(answer.failure))
-    this.#window.record({ peer, tookMs, isRefused: !isServed || !this.#init.movesInBulk(peer) })
+    this.#window.record({ peer, tookMs, isRefused: !isServed })
   }
 
   /** Whether a request has begun lately. */

@@ -1,9 +1,6 @@
 // The counters that replication reports as metrics. Each has a help text that says what it counts, and what to do if it grows.
 import { type Counts, NO_ROOM_COUNTS } from '@halley/model'
 
-/** Released versions gave a get to a second coordinator when the first was late. Their counters stay, for programs that read them. */
-const NO_LONGER_HEDGED = 'always 0: gets are no longer given to a second coordinator when the first is late'
-
 export const REPLICATION_COUNTS = {
   // The way of a request to its coordinator (packages/dht/request-path/src/request/origin.ts).
   answeredDirectly: 'gets and puts that this node began to answer itself, without the coordinator',
@@ -17,9 +14,6 @@ export const REPLICATION_COUNTS = {
     'requests that moved to the next coordinator because one was lost or silent. If it keeps growing, some node is slow or was lost',
   movedOnRefusal:
     'requests that moved to the next coordinator because one could not coordinate: its disk failed, its clock is off, or it leaves',
-  hedges: NO_LONGER_HEDGED,
-  hedgesWon: NO_LONGER_HEDGED,
-  hedgesDeclined: NO_LONGER_HEDGED,
   coordinatorsChecked:
     'times that a coordinator was late and was pinged. If it keeps growing, some node is slow or was lost',
   requestsTimedOut:

@@ -122,7 +122,7 @@ export interface Listing {
 export interface ListedKey {
   readonly key: Key
   readonly digest: Bits64
-  /** The bytes that the copy takes, in any number of parts. A peer of an earlier release does not list them. */
+  /** The bytes that the copy takes, in any number of parts. The previous release may not list them. */
   readonly held?: readonly { readonly bytes: number }[] | undefined
 }
 

@@ -32,8 +32,6 @@ export interface Parts {
   readonly isDown: (node: NodeId) => boolean
   /** Whether the node's disk hangs, or its sandbox does not answer. Default: no. */
   readonly isStalled?: ((node: NodeId) => boolean) | undefined
-  /** Whether the node's release serves a whole window of RPCs (window.ts), and reads the `sizes` of a listing and the flag `fetches` of sums. */
-  readonly movesInBulk: (node: NodeId) => boolean
   /** Whether the record's tombstones may be purged (replica/grace.ts). */
   readonly isPurgeable: (record: ObjectRecord) => boolean
   /** The node's load: how long work waits for its CPU. */

@@ -62,8 +62,6 @@ export interface ReplicationInit {
   readonly self: NodeId
   /** The actor that issues this node's dots. Each start has its own (see model/record/version.ts). */
   readonly actor: Actor
-  /** The database's own name (see replica/revision.ts). */
-  readonly database?: Actor | undefined
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
   /** The stored record of when this node was running. Undefined for an empty disk. */
@@ -84,14 +82,6 @@ export interface ReplicationInit {
   /** Whether this node is cut off from all its peers. Default: yes, so that no quorum shrinks. */
   readonly isAlone?: () => boolean
   readonly isStalled?: Parts['isStalled']
-  /** Whether the node's release can answer a read with `same`. Default: yes. */
-  readonly comparesCopies?: (node: NodeId) => boolean
-  /** Whether the node's release can answer a read with `history`. Default: yes. */
-  readonly tellsHistory?: (node: NodeId) => boolean
-  /** Default: yes. */
-  readonly movesInBulk?: Parts['movesInBulk']
-  /** Whether the node's release knows the message `end`. Default: yes. */
-  readonly endsCopiesTogether?: (node: NodeId) => boolean
   /** Reads a copy like `storage.load`, but synchronously. Undefined if the disk cannot do that now. */
   readonly loadAtOnce?: ((key: Key) => Copy | undefined) | undefined
   readonly standings?: Standings | undefined
@@ -130,7 +120,7 @@ export class Replication {
   constructor(init: ReplicationInit) {
     const { self, uptime, isVolatile, boot, options, wall, emit } = init
     const { clockAhead = () => 0, standings = TRUSTED_MEMBERS, isSigned = () => false } = init
-    const { confirmedTime = wall, leaptMs = () => 0, endsCopiesTogether = () => true } = init
+    const { confirmedTime = wall, leaptMs = () => 0 } = init
     this.#options = options
     this.#emit = emit
     const { counts } = this
@@ -215,7 +205,6 @@ export class Replication {
       rpcDeadline,
       isDown,
       isStalled: init.isStalled,
-      movesInBulk: init.movesInBulk ?? (() => true),
       isPurgeable,
       waitMs: () => this.#waitMs,
       now,
@@ -233,8 +222,7 @@ export class Replication {
       isVolatile,
       inFlight,
       confirmedTime,
-      leaptMs,
-      endsCopiesTogether
+      leaptMs
     })
     this.#extraCopies = new ExtraCopies(parts)
     this.#subscribers = new Subscribers({ ...parts, wall: agreedTime })
@@ -254,8 +242,6 @@ export class Replication {
     this.#reads = new Reads({
       ...requestParts,
       isAlone: init.isAlone ?? (() => true),
-      comparesCopies: init.comparesCopies ?? (() => true),
-      tellsHistory: init.tellsHistory ?? (() => true),
       emit: (effect) => {
         if (effect.type !== 'reconciled' && effect.type !== 'unread') emit(effect)
         else if (!this.#ownedRequests.onRead(effect)) this.#sharedReads.answered(effect)

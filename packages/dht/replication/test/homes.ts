@@ -48,8 +48,6 @@ export interface HomesOptions extends Partial<ReplicationOptions> {
   /** Encode each message, to count its bytes. */
   readonly bytes?: boolean
   readonly standings?: Standings
-  /** The nodes that count as those of release 0.8.0. */
-  readonly earlier?: string
   /** Whether peers confirm each node's clock. Default: yes. */
   readonly isClockConfirmed?: boolean
 }
@@ -69,7 +67,6 @@ export class Homes {
   readonly clockAhead = new Map<NodeId, number>()
   /** How many entries the nodes have listed from their indexes. */
   listed = 0
-  readonly #earlier: string
   readonly #isClockConfirmed: boolean
   readonly #options: ReplicationOptions
   readonly #counted: boolean
@@ -81,14 +78,7 @@ export class Homes {
   #boots = 0
 
   constructor(names: string, settings: HomesOptions = {}) {
-    const {
-      bytes = false,
-      standings = TRUSTED_MEMBERS,
-      earlier = '',
-      isClockConfirmed = true,
-      ...options
-    } = settings
-    this.#earlier = earlier
+    const { bytes = false, standings = TRUSTED_MEMBERS, isClockConfirmed = true, ...options } = settings
     this.#isClockConfirmed = isClockConfirmed
     this.#standings = standings
     this.#counted = bytes
@@ -211,7 +201,6 @@ export class Homes {
       options: this.#options,
       wall,
       confirmedTime: () => (this.#isClockConfirmed ? wall() : undefined),
-      endsCopiesTogether: (node) => !this.#earlier.includes(node),
       emit: (effect) => this.#carryOut(name, effect)
     })
   }

@@ -184,21 +184,6 @@ describe('the homes purge together', () => {
     homes.pass(100 * MINUTE)
     assert.deepEqual(sizes(homes, 'ABCD'), [0, 0, 0, 0])
   })
-
-  it('but a node of an earlier release is only asked for its versions', () => {
-    const homes = holding(
-      many(100, () => deleted()),
-      { earlier: 'C', exchangeEveryMs: 1_000 * MINUTE }
-    )
-    homes.hold('C', 'key 0', record('{a1} a1=x'))
-    homes.bend = (from, message) => {
-      assert.ok(from !== 'C' || message.type !== 'ended')
-      return from === 'C' && message.type === 'end' ? undefined : message
-    }
-    homes.start()
-    homes.pass(2 * MINUTE, () => homes.keys('A').length === 1 && homes.keys('B').length === 1)
-    assert.deepEqual(sizes(homes), [1, 1, 100])
-  })
 })
 
 describe('a node takes the word of another', () => {
@@ -255,7 +240,7 @@ describe('a sweep', () => {
     assert.deepEqual([show(homes.held('A', 'k')), homes.listed], [`{a1} a1=†@${START + 20 * MINUTE}`, 3])
   })
 
-  it('corrects the entries of tombstones from earlier releases, once', () => {
+  it('corrects the entries of tombstones that are indexed like expired values, once', () => {
     const homes = holding([['k', deleted(GRACE / 2)]])
     homes.start()
     homes.pass(20 * MINUTE)

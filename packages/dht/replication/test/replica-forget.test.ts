@@ -244,18 +244,6 @@ describe('replica: a version vector that has pruned its own entry', () => {
     assert.deepEqual(bench.copy.record.context, { [actor('a')]: 1, [actor('c')]: 1, [later]: 2 })
   })
 
-  it('also begins a new epoch if the entry of the first release is pruned, which may open the database again', () => {
-    const stores: Store[] = []
-    const keepOne = { vectorKeep: 1, vectorGraceMs: 100_000 }
-    const emit = (effect: ReplicaEffect): void => {
-      if (effect.type === 'storage.store') stores.push(effect.store)
-    }
-    const replica = createReplica(emit, 0, keepOne, actor('b'))
-    replica.write('k', { record: record('{b1@1000 c1@2000} c1=y') }, new Log().writer('w'))
-    replica.loaded('k', { record: record('{b1@1000} b1=x'), local: null })
-    assert.deepEqual([stores[0]?.epoch, stores[0]?.index?.epoch], [1, 1])
-  })
-
   it('keeps its entry if the disk refused the store', () => {
     const log = new Log()
     const replica = createReplica(log.effect, 0, { vectorKeep: 1, vectorGraceMs: 100_000 })

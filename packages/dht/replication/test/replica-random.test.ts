@@ -31,7 +31,7 @@ function play(steps: readonly string[]): void {
       if (effect.type === 'storage.load') loads++
       else if (effect.type === 'storage.store') stores.push(effect)
     }
-    return createReplica(emit, 0, REPLICATION_DEFAULTS, actor('a'), actor(`a${starts++}`))
+    return createReplica(emit, 0, REPLICATION_DEFAULTS, actor(`a${starts++}`))
   }
   let replica = start()
   /** The version that other nodes know under a dot. */

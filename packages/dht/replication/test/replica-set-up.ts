@@ -23,7 +23,6 @@ export function createReplica(
   emit: (effect: ReplicaEffect) => void,
   epoch = 0,
   vectors: VectorOptions = REPLICATION_DEFAULTS,
-  database = actor('a'),
   writer = actor('a'),
   missed: (key: string, record: ObjectRecord) => void = () => {}
 ): Replica {
@@ -31,7 +30,6 @@ export function createReplica(
     ...{
       self: 'A',
       actor: writer,
-      database,
       epoch,
       n: 3,
       trees: createTrees(),

@@ -20,7 +20,7 @@ describe('replica: a disk that refuses', () => {
   it('reports the record that it has missed, so that watchers look for it at the fallbacks', () => {
     const missed: string[] = []
     const note = (key: string, record: ObjectRecord) => missed.push(`${key} ${show(record)}`)
-    const replica = createReplica(() => {}, 0, undefined, undefined, undefined, note)
+    const replica = createReplica(() => {}, 0, undefined, undefined, note)
     replica.write('k', { record: record('{b1} b1=x') }, { stored() {}, refused() {} })
     replica.loaded('k', NOTHING)
     replica.unwritten(0, BROKEN)

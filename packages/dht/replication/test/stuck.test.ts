@@ -32,7 +32,7 @@ test('memory and the lines of logs are bounded, and a copy that is read gets its
   const keys: Key[] = Array.from({ length: 2 * MAX_KEYS }, (_, at) => `k${at}`)
   for (const name of 'ABC') for (const key of keys) homes.hold(name, key, SIBLINGS)
   homes.start()
-  // These copies have no mark in the index, like those that earlier releases have written.
+  // These copies have no mark in the index, as stored ones may lack it.
   const read = (some: readonly Key[]) => {
     for (const key of some) homes.core('A').shared.replica.read(key, { onCopy() {}, refused() {} })
     homes.pass(120_000)

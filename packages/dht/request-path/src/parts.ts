@@ -25,8 +25,6 @@ export interface Parts {
   /** The digest of this node's limits (request/declining.ts). */
   readonly limits: string
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node has announced a lower protocol level than that of 0.5.0, before which nodes knew neither declines nor a caller's quorum. */
-  readonly isEarlier: (node: NodeId) => boolean
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   /** Reports which way (request/plan.ts) a request has taken. */

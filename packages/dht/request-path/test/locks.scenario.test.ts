@@ -14,7 +14,6 @@ function scenario(text: string): void {
       options: REPLICATION_DEFAULTS,
       replication,
       isDown: replication.shared.isDown,
-      lendsLocks: () => true,
       now,
       send: (to, message) => say(`to ${to}: ${showMessage(message)}`)
     })

@@ -42,24 +42,6 @@ describe('routing a request', () => {
     `)
   })
 
-  it('a pinned delete waits for the level of a coordinator, and skips one that is silent or too old', () => {
-    scenario(`
-      > request 5 pinned-delete k
-        locate k
-      > located k BCDA
-        to B: ping 1
-      > lost B
-        to C: ping 2
-      > level C 37
-      > from C pong 2
-        to D: ping 3
-      > from D pong 3
-      > level D 38
-      > at 250
-        to D: request 4 delete k
-    `)
-  })
-
   it('nodes that are down are skipped', () => {
     scenario(`
       > down B
@@ -154,7 +136,7 @@ describe('routing a request', () => {
     `)
   })
 
-  it('a node’s trouble sends the request on, to N nodes that are up, whether its release marks the failure or not', () => {
+  it('a node’s trouble sends the request on, to N nodes that are up, whether it marks the failure or not', () => {
     scenario(`
       > request 5 put k
         locate k

@@ -1,7 +1,7 @@
 // A read transfers another home's copy only if it differs from the reader's own.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { decodeValue, LEVELS, type NodeId } from '@halley/model'
+import { decodeValue, type NodeId } from '@halley/model'
 import { Cluster, type ClusterOptions } from '../../../../test/support/cluster.ts'
 import { record } from '../../model/test/words.ts'
 import { Homes } from '../../replication/test/homes.ts'
@@ -72,14 +72,6 @@ it('does not count a confirmation if the reader has named no versions', () => {
   homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
   homes.pass(100)
   assert.deepEqual(ends, ['unread'])
-})
-
-it('asks a node of 0.7.0 for its copy', () => {
-  const cluster = clusterWithValue()
-  const version = { version: '0.7.0', forms: LEVELS.release07 }
-  for (const peer of 'AC') cluster.feed('B', { type: 'peer.connected', peer, version })
-  cluster.settle()
-  assert.deepEqual(get(cluster, 'B'), { values: ['old'], answers: ['record'] })
 })
 
 it('asks for the copy on an open network', () => {

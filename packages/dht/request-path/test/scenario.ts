@@ -1,11 +1,10 @@
 // Scenarios of an origin on top of the replication core. The notation is that of dht/replication/test/scenario.ts, with these inputs added:
 //
 //   > request 1 get k         a client's request
-//   > level B 37              B has announced this protocol level
 //   > coordinated 1 ok        this node has served it
 //   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this node's own request 5
 //
-// If a scenario does not load a copy, its peers are too old for the way `with-copy`. That keeps those about other things short.
+// If a scenario does not load a copy, the origin sends none with its request. That keeps those about other things short.
 import type { ClientRequest, Message } from '@halley/model'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import {
@@ -31,14 +30,11 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       permits: (client: number) => origin.permits(client, 'A'),
       send: (to: string, message: Message) => say(`to ${to}: ${showMessage(message)}`)
     }
-    const levels = new Map<string, number>()
     const origin: Origin = new Origin({
       ...link,
       self: 'A',
       traits: new KeyTraits(),
       limits: 'usual',
-      isEarlier: () => false,
-      levelOf: (node) => levels.get(node),
       took: () => {},
       broken: (message) => say(`broken: ${message}`),
       serve: (id, { op, key }, _, isRestricted) =>
@@ -51,8 +47,6 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       switch (verb) {
         case 'request':
           return origin.start(id, requestOf(second, rest), { id: 'A' })
-        case 'level':
-          return void levels.set(first, Number(second))
         case 'coordinated':
           return origin.answered(id, 'A', responseOf(second))
         case 'permit':
@@ -77,7 +71,6 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
 
 function requestOf(op: string, [key = '']: string[]): ClientRequest {
   if (op === 'source') return { op: 'get', key, source: true }
-  if (op === 'pinned-delete') return { op: 'delete', key, pin: key }
   if (op === 'plain') return { op: 'put', key, value: local(key) }
   return op === 'put' ? { op, key, code: key } : { op: op as 'get', key }
 }

@@ -1,7 +1,6 @@
 // A node that is no home gets a value from one home, and only its versions from another. A, B and C are the homes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { LEVELS } from '@halley/model'
 import { Cluster } from '../../../../test/support/cluster.ts'
 import { values } from './words.ts'
 
@@ -88,15 +87,4 @@ it('follows the quorum of an object that has its own', () => {
   cluster.put('A', 'k', 'old', { quorum: { n: 3, r: 3, w: 1 } })
   cluster.rest(2_000)
   assert.deepEqual(get(cluster).answers, ['A>E record', 'B>E history', 'C>E record'])
-})
-
-it('asks a node of 0.8.0 for its copy', () => {
-  const cluster = clusterWithValue()
-  cluster.feed('E', {
-    type: 'peer.connected',
-    peer: 'B',
-    version: { version: '0.8.0', forms: LEVELS.release08 }
-  })
-  cluster.settle()
-  assert.deepEqual(get(cluster).answers, ['A>E record', 'B>E record'])
 })

@@ -4,8 +4,7 @@
 //   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //
-// The version is 2 if the database has FIELDS_MARK (port.ts). Releases before 0.4.0 do not know that mark. If they accepted the backup, they would save
-// it with a database format number that lets them open data that they cannot read.
+// The version is 2 if the database has FIELDS_MARK (port.ts).
 //
 // The values keep their checksums, so a value that was damaged at the source is still detected when it is read.
 import type { Engine, Snapshot } from './engine.ts'

@@ -71,7 +71,7 @@ export const STORAGE_ERRORS = {
   },
   NEWER_FORMAT: {
     means: 'a newer version of Halley wrote the data folder; details: found, known',
-    advice: 'Start that version, or prepare the folder with its `halley downgrade`.'
+    advice: 'Start that version, or restore a backup that this version has made.'
   },
   OLDER_FORMAT: {
     means: 'a version of Halley that is too old wrote the data folder; details: found, known',

@@ -1,5 +1,5 @@
-// The format number of a database, which keeps an older version of Halley from opening data that it cannot read. The number is raised only
-// once the database uses the newer feature, so a downgrade stays possible until then.
+// The format number of a database, which keeps a node from opening data that it cannot read. The number is
+// raised only once the database uses the newer feature.
 import { toText } from './keys.ts'
 import type { LmdbEngine } from './lmdb/engine.ts'
 import { type Change, FIELDS_MARK, SHARED_CODE_MARK } from './port.ts'

@@ -24,10 +24,10 @@ export function bySpace<T>(make: (space: Space) => T): Record<Space, T> {
   return Object.fromEntries(SPACES.map((space) => [space, make(space)])) as Record<Space, T>
 }
 
-/** A key in `meta`. While it exists, records may name their code by its hash, and releases that cannot read that refuse the database. */
+/** A key in `meta`. While it exists, records may name their code by its hash (format.ts). */
 export const SHARED_CODE_MARK: Uint8Array = new TextEncoder().encode('shared-code')
 
-/** A key in `meta`. While it exists, stored values may have tagged fields, and versions before 0.4.0 refuse the database. */
+/** A key in `meta`. While it exists, stored values may have tagged fields (format.ts). */
 export const FIELDS_MARK: Uint8Array = new TextEncoder().encode('tagged-fields')
 
 /** One change of a batch. The value `null` removes the key. It is not an error if the key does not exist. */

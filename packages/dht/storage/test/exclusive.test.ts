@@ -111,7 +111,7 @@ async function killed(child: ChildProcess): Promise<void> {
 
 it('a new folder on a full disk is refused, without a crash', { skip: whyNoNamespaces('-rm') }, () =>
   withFolder(async (folder) => {
-    // An earlier release has crashed here, and left the empty file.
+    // A process has crashed here, and left the empty file.
     const fill =
       'mount -t tmpfs -o size=4k tmpfs "$0" && echo > "$0/full" && : > "$0/in-use.mdb" && exec "$@"'
     const child = [process.execPath, join(import.meta.dirname, 'hold-child.ts'), folder]

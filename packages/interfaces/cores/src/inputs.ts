@@ -62,8 +62,6 @@ export type Input =
   | { readonly type: 'peer.lost'; readonly peer: NodeId; readonly isDisconnected?: boolean }
   /** Both nodes have closed their idle connection. The peer is not down, and the next message opens another. */
   | { readonly type: 'peer.parted'; readonly peer: NodeId }
-  /** A peer has named its release, but does not count as a node yet. */
-  | { readonly type: 'peer.probing'; readonly peer: NodeId; readonly version: PeerVersion }
   /** A home has answered a lookup without a connection. It counts like a peer that has parted. */
   | { readonly type: 'peer.sighted'; readonly peer: NodeId; readonly version: PeerVersion }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */

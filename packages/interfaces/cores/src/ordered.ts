@@ -3,7 +3,7 @@
 //
 // `order` calls `run` for each event, which becomes a turn: one execution in the objects core, known by its number. `serves` then answers that turn's
 // effects from its `OrderedEvent`, until `respond` or `ended`. The other direction is `start`, which passes a request of this node to `order`.
-import type { Membership, PeerVersions } from '@halley/membership'
+import type { Membership } from '@halley/membership'
 import {
   bareKey,
   type Caller,
@@ -51,7 +51,6 @@ export interface OrderedInit
   readonly disk: OrderDisk
   readonly replication: Pick<Replication, 'nodesOf' | 'background'>
   readonly membership: () => Membership | undefined
-  readonly versions: PeerVersions
   /** The nodes that have to agree on creating the groups. In a ring, the ring's members are used instead. */
   readonly electorate: () => Electorate
   /** Whether most nodes have other settings than this one, so that its N is not the cluster's. */
@@ -106,7 +105,7 @@ export class Ordered {
   /** Creates the core. */
   add(Core: typeof Order): void {
     const init = this.#init
-    const { objects, replication, membership, standings, proofs, versions, now, nextTurn } = init
+    const { objects, replication, membership, standings, proofs, now, nextTurn } = init
     const hasLeft = (node: NodeId): boolean =>
       standings.isVisitor(node) ||
       membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
@@ -115,7 +114,6 @@ export class Ordered {
       placement: {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
         sites: () => new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
-        versions,
         isMisfit: init.isMisfit,
         hasLeft,
         isDown: init.isDown,

@@ -2,16 +2,8 @@
 // The simulator charges nothing for CPU, so this shows what the protocol allows. `npm run bench -- moves` measures real nodes.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import { Node, type NodeOptions } from '@halley/cores'
-import {
-  encodeValue,
-  isEmptyRecord,
-  type Key,
-  LEVELS,
-  type Millis,
-  type NodeId,
-  ownPeerVersion
-} from '@halley/model'
+import type { NodeOptions } from '@halley/cores'
+import { encodeValue, isEmptyRecord, type Key, type Millis, type NodeId } from '@halley/model'
 import { createSimulation, type Simulation } from '../src/scenario.ts'
 import type { Build } from '../src/world/host.ts'
 
@@ -135,22 +127,3 @@ for (const [where, options] of Object.entries(SETUPS))
       disturb('n1')
     })
   })
-
-it('peers of 0.8.0 get no new forms, and no more RPCs than their queues hold', () => {
-  const version = { ...ownPeerVersion('0.8.0'), forms: LEVELS.release08 }
-  class AmongOldPeers extends Node {
-    override step(...[input, ...rest]: Parameters<Node['step']>): ReturnType<Node['step']> {
-      return super.step('version' in input ? { ...input, version } : input, ...rest)
-    }
-  }
-  const cluster = filled(2_000, {}, (init) => new AmongOldPeers(init))
-  const events = settle(cluster, [...OLD, NEWCOMER], () => cluster.simulation.join(NEWCOMER, { via: 'n0' }))
-  const sent = events.filter((event) => event.type === 'sent')
-  assert.deepEqual(
-    sent.filter(({ message }) => 'sizes' in message || 'fetches' in message),
-    []
-  )
-  const asked = sent.filter(({ message }) => message.type === 'versions')
-  const bursts = Map.groupBy(asked, ({ node, to, at }) => `${node} ${to} ${Math.floor(at / 50)}`)
-  assert.equal(Math.max(...[...bursts.values()].map(({ length }) => length)), 16)
-})

@@ -1,8 +1,7 @@
 // @halley/order: ordered (linearizable) objects, replicated by Raft. Start reading at order.ts.
 
-export { toLegacyChange } from './disk/downgrade.ts'
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
-export { FEW_GROUPS, MAX_GROUPS } from './disk/layout.ts'
+export { MAX_GROUPS } from './disk/layout.ts'
 export { membersOn, withoutMembers } from './disk/members.ts'
 export type { GroupMessage } from './group-messages.ts'
 export type { Allowances } from './groups/allowances.ts'

@@ -29,20 +29,15 @@ import {
   type Deadline,
   type Failure,
   type Key,
-  LEVELS,
   LruMap,
   type Message,
   type Millis,
   type NodeId,
-  namesOwner,
   OUTAGE_MS,
   OUTCOME_UNKNOWN,
-  OWNERS_UNSUPPORTED,
   orderedKey,
   sha256,
-  TRANSITION_MS,
-  toResponseOf06,
-  toResponseOf07
+  TRANSITION_MS
 } from '@halley/model'
 import { type Condition, conditionOf, storedBytesOf } from './condition.ts'
 import { storesData } from './disk/contents.ts'
@@ -254,9 +249,7 @@ export class Order {
   }
 
   #ask(question: Question, done: (answer: object) => void): void {
-    const { since, result } = declarationOf(question.kind)
-    // Any member may lead the group, or pass the question on. One that cannot read it would drop the whole packet.
-    if (since !== undefined && this.#init.placement.versions.readByAll() < since) return done(TOO_NEW)
+    const { result } = declarationOf(question.kind)
     if (question.kind === 'index') return this.#askAboutIndex(question.question, done)
     this.#router.ask(question, 'key' in question ? question.key : question.group, (outcome) =>
       done('kind' in outcome && outcome.kind === result ? outcome : failureOf(outcome))
@@ -265,9 +258,7 @@ export class Order {
 
   #askAboutIndex(question: AnyIndexQuestion, done: (answer: IndexAnswer | Failure) => void): void {
     if (this.groups === undefined) return done(NO_GROUPS)
-    const isLegacy = this.#init.placement.versions.readByAll() < LEVELS.fields
-    const readable = isLegacy ? { ...question, types: undefined, spans: undefined } : question
-    askAllGroups(this.#router, this.#indexServer, this.groups, readable, (answer) =>
+    askAllGroups(this.#router, this.#indexServer, this.groups, question, (answer) =>
       done('all' in answer ? answer : failureOf(answer))
     )
   }
@@ -448,33 +439,13 @@ export class Order {
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
     if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
-    const sent = this.#init.placement.versions.reads(to, LEVELS.release08)
-      ? message
-      : this.#forEarlier(to, message)
-    if (sent === undefined) return
     this.#inform(to, mayWait)
-    this.#unsent.add(to, sent, mayWait)
-  }
-
-  /** The message for a node of an earlier release. If that may know no owners of objects, a request that names one fails, or is sent again once the node has announced its level. */
-  #forEarlier(to: NodeId, message: GroupMessage): GroupMessage | undefined {
-    const knowsOwners = this.#init.placement.versions.reads(to, LEVELS.release07)
-    const toReadable = knowsOwners ? toResponseOf07 : toResponseOf06
-    if (message.type === 'answer' && message.result.kind === 'response')
-      return { ...message, result: { ...message.result, response: toReadable(message.result.response) } }
-    if (knowsOwners) return message
-    if (message.type !== 'ask' || message.query.kind !== 'request' || !namesOwner(message.query.request))
-      return message
-    const { group, epoch, origin, id } = message
-    if (this.#init.placement.versions.of?.(to) !== undefined)
-      this.#send(origin, { type: 'answer', group, epoch, origin, id, result: failed(OWNERS_UNSUPPORTED) })
-    return undefined
+    this.#unsent.add(to, message, mayWait)
   }
 
   readonly #sendPackets = (to: NodeId, messages: readonly GroupMessage[]): void => {
-    const { emit, placement } = this.#init
-    const isLegacy = !placement.versions.reads(to, LEVELS.fields)
-    for (const body of encodePackets({ groupSet: this.#groupSet, messages }, isLegacy))
+    const { emit } = this.#init
+    for (const body of encodePackets({ groupSet: this.#groupSet, messages }))
       emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
   }
 
@@ -566,9 +537,8 @@ export class Order {
 
   /** Tells a node this one's allowances, once for each connection. Usually they travel with the first other message. */
   #inform(node: NodeId, mayWait = false): void {
-    const { self, allowances, placement } = this.#init
+    const { self, allowances } = this.#init
     if (node === self || allowances === undefined || this.#informed.get(node)) return
-    if (!placement.versions.reads(node, LEVELS.release05)) return
     this.#informed.set(node, true)
     this.#unsent.add(node, { type: 'allows', group: 0, epoch: 0, allowances }, mayWait)
   }
@@ -667,7 +637,7 @@ export class Order {
   }
 
   #open(): void {
-    const { secret, placement, emit } = this.#init
+    const { secret, emit } = this.#init
     this.#members = new LocalGroups({
       ...this.#init,
       transport: this.transport,
@@ -676,9 +646,7 @@ export class Order {
         catalog: () => this.#init.indexes?.() ?? NO_CATALOG,
         background: this.#background,
         changed: (id) => this.#indexServer.changed(id),
-        // A member of 0.3.0 could neither read the question nor enforce the answer.
-        askAllGroups: (question, done) =>
-          placement.versions.readByAll() < LEVELS.fields ? done(TOO_NEW) : this.#askAboutIndex(question, done)
+        askAllGroups: (question, done) => this.#askAboutIndex(question, done)
       },
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),
@@ -723,12 +691,6 @@ const NO_CATALOG: IndexCatalog = { revision: 0, indexes: new Map() }
 const NO_GROUPS: Failure = {
   code: 'NO_MAJORITY',
   message: 'this node has not heard of the groups of ordered objects yet. Nothing was done'
-}
-
-const TOO_NEW: Failure = {
-  code: 'ORDERED_UNSUPPORTED',
-  message:
-    'a member of the cluster runs a version of Halley that cannot answer this. Update all nodes. Nothing was done'
 }
 
 const UNPROVEN: Failure = {

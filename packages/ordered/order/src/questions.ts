@@ -2,13 +2,14 @@
 // and who may ask it all follow from that (wire/codec.ts). The node, the driver, the simulator and the test network pass every question on
 // unchanged, as `order.ask` and `operator.answered`. To add a question:
 //
-// 1. Declare it in QUESTIONS, with a free tag, its result, and the protocol level that adds it (packages/dht/model/wire.md). A new kind of
-//    result goes at the end of RESULTS. Set `isExport` if the answer shows what the group stores.
-//      size: { tag: 22, fields: struct({ key: ORDERED_KEY }), result: 'count', since: 37, isExport: true }
+// 1. Declare it in QUESTIONS, with a free tag and its result. A new kind of result goes at the end of
+//    RESULTS. Set `isExport` if the answer shows what the group stores. A member that cannot read a question
+//    drops the whole packet, so it needs a protocol level (packages/dht/model/wire.md, "New forms").
+//      size: { tag: 22, fields: struct({ key: ORDERED_KEY }), result: 'count', isExport: true }
 // 2. Serve it in SERVERS (objects/operators.ts). The compiler insists on that.
 //      size: ({ key }, { store }) => ({ count: store.load(key)?.state.length ?? 0 })
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
-import { type Failure, KEY_BYTES, type Key, LEVELS } from '@halley/model'
+import { type Failure, KEY_BYTES, type Key } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
 import { INDEX_REQUEST, INDEX_RESULT, type IndexAnswer, type IndexQuestion } from './indexes/format.ts'
 import {
@@ -55,8 +56,6 @@ interface Declaration {
   readonly tag: number
   readonly fields: Codec<object>
   readonly result: keyof typeof RESULTS
-  /** The protocol level that has added the question. It is refused until all members read that level. */
-  readonly since?: number
   /** The question changes nothing, and shows what the group stores, bypassing the handlers. Only members and exporters may ask it. */
   readonly isExport?: true
   /** The question adds, repeats or removes sends, bypassing the handlers of their senders. Only members and exporters may ask it. */
@@ -209,7 +208,7 @@ export const QUESTIONS = {
   /** Deletes dead letters. */
   discard: { tag: 15, fields: struct({ serials: SERIALS }), result: 'count', changesSends: true },
   /** How many messages the group's instances have taken (outbox/traffic.ts). */
-  traffic: { tag: 21, fields: struct({}), result: 'traffic', since: LEVELS.release05, isExport: true }
+  traffic: { tag: 21, fields: struct({}), result: 'traffic', isExport: true }
 } as const satisfies Record<string, Declaration>
 
 /** An object on a page. `hasRows` comes with `record`, and says that the object has rows or connections as well. */

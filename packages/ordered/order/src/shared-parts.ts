@@ -19,13 +19,6 @@ export interface Placement {
   list(group: number, found: (list: readonly NodeId[]) => void): void
   /** The weights and zones of a ring's members. */
   sites?(): ReadonlyMap<NodeId, Site>
-  readonly versions: {
-    /** The highest protocol level that all members read (packages/dht/membership/src/peers/versions.ts). */
-    readByAll(): number
-    reads(node: NodeId, form: number): boolean
-    /** Undefined until the node has announced its version. */
-    of?(node: NodeId): unknown
-  }
   /** Whether the node has left the ring or is leaving it, or is a visiting node of the overlay. */
   hasLeft(node: NodeId): boolean
   /** Whether this node takes the other for down. Absent: it suspects none. */

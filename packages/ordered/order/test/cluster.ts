@@ -11,7 +11,6 @@ import {
   type Failure,
   NO_USAGE,
   type NodeId,
-  OWN_LEVEL,
   orderedKey,
   type Sending,
   type Span
@@ -99,8 +98,6 @@ export class Cluster {
   readonly unproved = new Set<NodeId>()
   readonly misfits = new Set<NodeId>()
   readonly forgetful = new Set<NodeId>()
-  /** The nodes that announce the protocol level of 0.3.0. */
-  readonly older = new Set<NodeId>()
   /** The nodes whose disks refuse every write. */
   readonly readOnly = new Set<NodeId>()
   /** Whether the nodes are strangers to each other. */
@@ -150,7 +147,6 @@ export class Cluster {
       disk,
       placement: {
         list: (group, found) => found(this.listOf(group)),
-        versions: { readByAll: () => OWN_LEVEL, reads: (node) => !this.older.has(node), of: () => ({}) },
         hasLeft: (node) => this.left.has(node),
         hasProved: (node) => !this.unproved.has(node),
         isMisfit: () => this.misfits.has(self)

@@ -1,4 +1,4 @@
-// Indexes in the groups: what a query costs and confirms, and how an index gets over downgrades, recoveries, damage and its removal.
+// Indexes in the groups: what a query costs and confirms, and how an index gets over changes that bypassed it, recoveries, damage and its removal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type IndexDefinition, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
@@ -103,7 +103,7 @@ test('a deposed leader that does not know it yet answers no query', () => {
   assert.equal(ids(old), 'cy,bob,ann')
 })
 
-test('a change of the leader keeps the index, but a downgrade below 0.3.0 makes it be built again', () => {
+test('a change of the leader keeps the index, but a change that has bypassed it makes it be built again', () => {
   const { cluster, declare, put, ids, keysAt } = start()
   const restart = (): void => {
     for (const node of NODES) cluster.start(node)
@@ -130,7 +130,7 @@ test('a change of the leader keeps the index, but a downgrade below 0.3.0 makes 
   assert.equal(keysAt('a').length, before.length)
 })
 
-test('a group counts the versions and the wrong types, and counts again after a leader of 0.3.0', () => {
+test('a group counts the versions and the wrong types, and counts again if the census is behind the index', () => {
   const { cluster, put, answer } = start()
   const census = () => {
     const { versions, count, unindexed } = answer({ op: 'count', id, span, types: ['number'] })

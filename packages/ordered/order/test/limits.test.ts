@@ -1,4 +1,4 @@
-// Whatever a node writes or sends, every node can read: inputs at and beyond the limits of the decoders, and what 0.3.0 has left on disks.
+// Whatever a node writes or sends, every node can read: inputs at and beyond the limits of the decoders, and oversized entries on disks.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -33,7 +33,7 @@ function outcomeOf(response: ClientResponse): unknown {
   return response.op === 'get' && response.replies[0] ? decodeValue(response.replies[0].value) : undefined
 }
 
-/** Appends what a leader of 0.3.0 could: an entry that changes the object of PUT, among too many other keys. */
+/** Appends an entry that changes the object of PUT, among too many other keys. */
 function appendOversized(disk: MapDisk): void {
   const journal = new Journal(disk)
   const log = new Log(journal, groupKeys(0), ORDER_DEFAULTS)
@@ -52,7 +52,7 @@ function started(cluster: Cluster): Cluster {
 }
 
 for (const hasResigned of [false, true])
-  test(`a single node opens an oversized entry of 0.3.0${hasResigned ? ', which has taken it for damage' : ''}`, () => {
+  test(`a single node opens an oversized stored entry${hasResigned ? ', which it has taken for damage' : ''}`, () => {
     const cluster = started(new Cluster(ALONE, ['a']))
     const disk = cluster.disks.get('a') as MapDisk
     appendOversized(disk)
@@ -88,7 +88,7 @@ test('an intact entry that cannot be read is reported, and is kept for a version
   assert.equal(outcomeOf(cluster.request('a', GET)), 'late')
 })
 
-test('a group that an oversized entry of 0.3.0 has stopped continues with it', () => {
+test('a group that an oversized stored entry has stopped continues with it', () => {
   const cluster = started(new Cluster())
   appendOversized(cluster.disks.get('a') as MapDisk)
   for (const node of NODES) cluster.start(node)
@@ -97,7 +97,7 @@ test('a group that an oversized entry of 0.3.0 has stopped continues with it', (
   assert.equal(outcomeOf(cluster.request('b', GET)), 'late')
 })
 
-test('an oversized entry is replaced by a snapshot once it is applied, because 0.3.0 cannot read it', () => {
+test('an oversized entry is replaced by a snapshot once it is applied', () => {
   const cluster = started(new Cluster())
   for (const node of ['a', 'b']) appendOversized(cluster.disks.get(node) as MapDisk)
   cluster.isCut = (_, to, messages) =>
@@ -172,7 +172,7 @@ test('the messages of two groups whose numbers end in the same byte each run onc
     return answer?.value && decodeValue(answer.value)
   }
   assert.deepEqual([deliver('k', 44, 20), deliver('k', 300, 10), deliver('k', 255, 10)], [1, 2, 3])
-  // As 0.3.0 has recorded a message from group 300.
+  // A stored record of a message from group 300, whose key has only one byte of that number.
   const shared = `${groupKeys(groupOf(orderedKey('old'), groups)).state}${OUTBOX_KEYS.inbox}\x2cold`
   cluster.disks.get('a')?.apply([[shared, RECEIVED.encode([[serialOf(30, 0), { value: encodeValue(0) }]])]])
   cluster.start('a')

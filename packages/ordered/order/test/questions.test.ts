@@ -1,9 +1,9 @@
 // What `Order.ask` derives from the declaration of a question: its group, its kind of answer, and whether all members can read it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Failure, OWN_LEVEL, orderedKey } from '@halley/model'
+import { type Failure, orderedKey } from '@halley/model'
 import { groupOf } from '../src/groups/group-of.ts'
-import { type AnswerTo, QUESTIONS, type Question } from '../src/questions.ts'
+import type { AnswerTo, Question } from '../src/questions.ts'
 import { Cluster } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
@@ -51,14 +51,4 @@ test('the answer to another question is a failure', () => {
   assert.deepEqual(answers, [
     { code: 'TIMEOUT', message: 'the leader gave the answer to another question (count)' }
   ])
-})
-
-test('a question is not sent while a member lacks its protocol level', (t) => {
-  const cluster = started()
-  t.after(() => Reflect.deleteProperty(QUESTIONS.list, 'since'))
-  Object.assign(QUESTIONS.list, { since: OWN_LEVEL + 1 })
-  assert.partialDeepStrictEqual(ask(cluster, 'b', LIST), { code: 'ORDERED_UNSUPPORTED' })
-  assert.deepEqual(questionsSent(cluster, 'list'), [])
-  Object.assign(QUESTIONS.list, { since: OWN_LEVEL })
-  assert.ok('objects' in ask(cluster, 'b', LIST))
 })

@@ -1,7 +1,6 @@
 // Counterexamples of the models in test/model, replayed on one real core.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OWN_LEVEL } from '@halley/model'
 import type { Change } from '../src/disk/journal.ts'
 import { GROUP_SET_KEY, type GroupSet, SPARE_GROUP_SET_KEY } from '../src/disk/layout.ts'
 import type { GroupMessage } from '../src/group-messages.ts'
@@ -37,7 +36,6 @@ function start(stored = new Map<string, Uint8Array>()) {
     placement: {
       list: (_, found) => found(['self', 'peer']),
       hasProved: () => true,
-      versions: { readByAll: () => OWN_LEVEL, reads: () => true },
       hasLeft: () => false,
       isMisfit: () => false
     },

@@ -4,8 +4,6 @@
 // A node that holds only what it has made alone greets as a newcomer, until the first answer decides. It becomes a visiting node if the network is established
 // (has had N homes for a while, standing.ts) or has agreed on another quorum, and otherwise a home. Both ends derive that from the same two greetings, so a
 // visiting node is never taken for a home, even briefly.
-//
-// Release 0.3.0 ignores roles, but takes no node without an address for a home. So a visiting node tells it no address (network/src/libp2p/identify.ts).
 import { type NodeId, type QuorumSettings, quorumsDiffer } from '@halley/model'
 
 export interface RoleOptions {
@@ -25,7 +23,7 @@ export interface RoleClaim {
   readonly role?: 'visitor' | 'newcomer'
   /** Whether the peer has to wait before it becomes a home, if it is a newcomer. */
   readonly isEstablished?: true
-  /** Whether the node is new, and came after its neighbours held copies. Absent up to 0.4.0. */
+  /** Whether the node is new, and came after its neighbours held copies. */
   readonly isLate?: true
   readonly quorum?: QuorumSettings
   /** In an open network: the quorum that the homes have agreed on, if any (dht/model/src/quorum-vote.ts). */

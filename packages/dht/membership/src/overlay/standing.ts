@@ -66,8 +66,6 @@ export interface StandingInit {
   readonly isDown: (node: NodeId) => boolean
   /** Whether this node has started without any stored data. */
   readonly isFresh: boolean
-  /** Whether the node says that it is empty or late, and can read the flag `early` of a record. */
-  readonly readsEarly: (node: NodeId) => boolean
   readonly now: () => Millis
   readonly emit: (effect: StandingEffect) => void
 }
@@ -148,10 +146,8 @@ export class Standing {
   isLatecomer(node: NodeId): boolean {
     const since = this.#init.tenures.homeSince(node) ?? Number.POSITIVE_INFINITY
     if (!this.isNew(node)) return false
-    if (this.isLate && this.isHome(node)) {
-      if (node === this.#init.self || this.#neighbours.get(node)?.metAs !== undefined) return true
-      if (this.#init.readsEarly(node)) return false
-    }
+    if (this.isLate && this.isHome(node))
+      return node === this.#init.self || this.#neighbours.get(node)?.metAs !== undefined
     return since > (this.#metHomesAt ?? since) + ARRIVAL_MS
   }
 
@@ -203,10 +199,10 @@ export class Standing {
    * Whether this node is new, but became a home before its neighbours held any copy. If that is true of all homes of a key, it has no
    * former ones. So a network whose nodes have started together need not ask them all whether a key is free.
    */
-  isEarly(reader: NodeId): boolean {
-    const { self, readsEarly } = this.#init
+  isEarly(): boolean {
+    const { self } = this.#init
     if (this.#mayLackCopies || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self)) return false
-    return !this.#missesQuorum && (reader === self || readsEarly(reader))
+    return !this.#missesQuorum
   }
 
   /** The other nodes that are handing over their copies. */

@@ -1,7 +1,7 @@
-// Tracks the protocol level of each peer, to decide which formats the other nodes can read. A release that adds formats of messages or records has a new
-// level (dht/model/src/peer-version.ts). A node sends these formats to a peer that `reads` them, and stores them once `readByAll` has that level.
+// Tracks which version of Halley each peer runs, and the lowest protocol level among the members. A node's
+// status shows both. A release that adds formats may store them only once `readByAll` has its level.
 //
-// A node counts with the level that it announced last, so a downgrade lowers it. The members' levels are stored, so neither their being
+// A node counts with the level that it announced last. The members' levels are stored, so neither their being
 // down nor a restart of this node changes an answer. These are the members:
 //
 //   ring              the nodes that have joined, until they leave or are removed
@@ -34,17 +34,17 @@ const ABSENT_MS = 60_000
 
 export class PeerVersions {
   #init: PeerVersionsInit
+  readonly #ownLevel: number
   readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
-  /** What peers have announced before they counted as nodes. */
-  readonly #claimed = new LruMap<NodeId, PeerVersion>(NODES)
   /** The other members. A member that this node has never met has no version. */
   #members: Map<NodeId, PeerVersion | undefined>
   /** When each lost member of a private overlay is forgotten, the earliest first. */
   readonly #absent = new Map<NodeId, Millis>()
-  /** Derived from the members on demand, because each request asks. */
+  /** Derived from the members on demand. */
   #summary: { readonly readByAll: number; readonly stored: StoredVersions } | undefined
 
-  constructor(init: PeerVersionsInit) {
+  constructor(init: PeerVersionsInit, ownLevel = OWN_LEVEL) {
+    this.#ownLevel = ownLevel
     this.#init = init
     this.#members = new Map(init.cluster === 'open overlay' ? [] : init.stored)
     this.#members.delete(init.self)
@@ -55,17 +55,6 @@ export class PeerVersions {
     return this.#summarize().readByAll
   }
 
-  /** Whether the node has announced this protocol level, or a higher one. */
-  reads(node: NodeId, level: number): boolean {
-    return (this.of(node) ?? OLDEST_PEER).forms >= level
-  }
-
-  /** Whether all members have this protocol level. Any stranger is a member of an open overlay, so there only these nodes count, as far as they are known. */
-  isReadAround(nodes: readonly NodeId[], level: number): boolean {
-    if (this.#init.cluster !== 'open overlay') return this.readByAll() >= level
-    return nodes.every((node) => (this.of(node)?.forms ?? level) >= level)
-  }
-
   /** The other members. */
   get members(): NodeId[] {
     return [...this.#members.keys()]
@@ -73,7 +62,7 @@ export class PeerVersions {
 
   /** The version that the node announced last, perhaps before this node's start. */
   of(node: NodeId): PeerVersion | undefined {
-    return this.#members.get(node) ?? this.#met.get(node) ?? this.#claimed.get(node)
+    return this.#members.get(node) ?? this.#met.get(node)
   }
 
   /** Whether the node has completed a handshake since the start. */
@@ -90,13 +79,7 @@ export class PeerVersions {
     for (const node of this.members) this.lost(node, now)
   }
 
-  /** The version decides only the format of the messages to this peer. */
-  claimed(node: NodeId, version: PeerVersion): void {
-    this.#claimed.set(node, version)
-  }
-
   met(node: NodeId, version: PeerVersion): void {
-    this.#claimed.delete(node)
     this.#met.set(node, version)
     if (this.#init.cluster === 'ring' && !this.#members.has(node)) return
     this.#members.set(node, version)
@@ -142,9 +125,9 @@ export class PeerVersions {
   #summarize() {
     if (this.#summary !== undefined) return this.#summary
     const stored = new Map<NodeId, PeerVersion>()
-    let readByAll = OWN_LEVEL
+    let readByAll = this.#ownLevel
     for (const [node, version] of this.#members) {
-      // A member counts as at least OLDEST_PEER, because an older node would be refused. One that was never met counts as exactly that.
+      // A member whose stored level is below OLDEST_PEER, or unknown, can come back only with that level.
       readByAll = Math.min(readByAll, Math.max(version?.forms ?? 0, OLDEST_PEER.forms))
       if (version !== undefined && this.#init.cluster !== 'open overlay') stored.set(node, version)
     }

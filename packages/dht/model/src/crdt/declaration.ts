@@ -1,16 +1,11 @@
 import { ModelError } from '../errors.ts'
-import type { Failure } from '../failure.ts'
 import { boxedCollection, contentOf, type Value } from '../values/collections.ts'
 import { encodeValue, isPlainObject, timeOfDate } from '../values/value.ts'
 
 /** The code of an object with such fields has this among its handlers. */
 export const CRDT_MARK = 'on(crdt)'
 
-export const CRDT_TOO_NEW: Failure = {
-  code: 'CODE_INVALID',
-  message:
-    'the code has crdt fields, but a node that would have to run it has a release before 0.9.0, which lacks them. Upgrade all nodes first; "halley status" shows their versions'
-}
+export const CRDT_TOO_NEW = { code: 'CODE_INVALID', message: 'a node lacks crdt fields' } as const
 
 export type Declaration =
   | { readonly type: 'counter'; readonly initial: number }

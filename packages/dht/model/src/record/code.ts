@@ -60,7 +60,7 @@ export interface Conversion {
   readonly was: string
 }
 
-// Earlier releases refuse code with over 4,096 bytes of fields that they do not know. These limits add up to less.
+// These limits keep the tagged fields of a code below 4,096 bytes.
 export const UPGRADE_CLAIMS_BYTES = 2_048
 export const UPGRADE_SEED_DIGITS = 32
 export const CONVERSION_LIMITS = {
@@ -87,7 +87,7 @@ const CONVERSION = struct({
 export interface RemovedFields {
   /** The oldest first. */
   readonly fields: readonly RemovedField[]
-  /** Further names, which 0.3.0 had no room for (../legacy/removed-filter.ts). */
+  /** Further names, which stored code may have only in a Bloom filter (../old-data/removed-filter.ts). */
   readonly filter?: string | undefined
 }
 

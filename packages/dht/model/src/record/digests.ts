@@ -28,7 +28,7 @@ export const CONTENT_DIGEST_BYTES = 8
  */
 export function contentDigest({ siblings }: Pick<ObjectRecord, 'siblings'>): Uint8Array {
   if (siblings.length === 0) return new Uint8Array(0)
-  // Earlier releases compute the same digest, so it covers the versions as they are stored.
+  // All replicas must compute the same digest, so it covers the versions as they are stored.
   const distinct = siblings.filter((one) => siblings.findLast((other) => sameContent(one, other)) === one)
   const digests = distinct.map((sibling) => {
     const { kind, code, state, quorum, born, expiresAt } = sibling

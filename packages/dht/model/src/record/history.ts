@@ -7,7 +7,7 @@
 //
 // A change is overwritten if some version knows it, but names another one for that part. So a2 has overwritten the timer of b1, and b1 the state of a2.
 //
-// Forgetting is safe. A version without a history, such as one of an earlier release, counts as having changed every part and knowing only itself. It
+// Forgetting is safe. A version without a history counts as having changed every part and knowing only itself. It
 // then overwrites nothing, and only its descendants overwrite it.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
@@ -30,7 +30,7 @@ import { type Dot, includesDot, sameDot } from './version.ts'
 export type Changes = readonly Dot[]
 
 export interface History {
-  /** The version's own dot. Releases before 0.8.0 copy the field into the next version, where it is void. */
+  /** The version's own dot. The field is void in a version with another dot. */
   readonly of: Dot
   /** The version, and those whose states have gone into it. */
   readonly ancestors: DotSet
@@ -65,7 +65,7 @@ export interface TimerHistory {
 const CONCURRENT_CHANGES = 4
 const TIMER_HISTORIES = 2 * TIMERS
 
-/** Earlier releases refuse a version with over 4,096 bytes of fields that they do not know. This leaves room for the other new fields. */
+/** The most that a version's history may take. */
 const HISTORY_BYTES = 2_048
 
 const CHANGES = list(DOT, CONCURRENT_CHANGES)
@@ -147,7 +147,7 @@ export function isFirstVersion({ dot, history }: Version): boolean {
   return history === undefined || !sameDot(history.of, dot)
 }
 
-/** When the version's first ancestor was written. Undefined if a release before 0.9.0 has made the first change. */
+/** When the version's first ancestor was written. A stored version may lack it. */
 export function creationTimeOf(version: Version): Millis | undefined {
   return isFirstVersion(version) ? version.writtenAt : version.createdAt
 }

@@ -11,7 +11,7 @@
 //
 // No tick is lost when its version goes. The version that stays has not seen it, so its timer is still due.
 //
-// Earlier releases write no lineages, and 0.3.0 loses those that it is sent. So a version with code and without a lineage may continue any write, and a
+// A stored version may lack its lineage. So a version with code and without a lineage may continue any write, and a
 // record that has one proves nothing. That is why the clients' writes to such objects have a lineage too, which says only that they are not derived.
 import { parseStub } from '../instance.ts'
 import { SIBLINGS } from '../limits.ts'
@@ -24,7 +24,7 @@ import type { Timer } from './timer.ts'
 import { covers, type Dot, includesDot, sameDot, type VersionVector } from './version.ts'
 
 export interface Lineage {
-  /** The version's own dot. Releases before 0.7.0 copy the field into the next version, where it is void. */
+  /** The version's own dot. The field is void in a version with another dot. */
   readonly of: Dot
   /** Absent for a client's write, and for a deletion. */
   readonly derived?: Derivation | undefined
@@ -209,7 +209,7 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
 }
 
 /**
- * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without a history, such as those of 0.7.0. An instance has
+ * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without a history. An instance has
  * the code of its class, whichever version it names.
  */
 function looksAlike(other: Version, { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version): boolean {

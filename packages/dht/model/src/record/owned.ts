@@ -11,8 +11,7 @@ import { decodeValue, type EncodedValue, encodeValue } from '../values/value.ts'
 import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
 
 /**
- * Inside a node, an owned key has this prefix. Unlike the prefix of ordered keys it is no control character, because earlier releases of Halley have to read
- * such keys in anti-entropy listings, and on disk after a downgrade. A key with the prefix is an ordinary one unless a public key follows.
+ * Inside a node, an owned key has this prefix. A key with the prefix is an ordinary one unless a public key follows.
  */
 const OWNED = 'halley:owned:'
 

@@ -18,8 +18,8 @@ import { type Predecessors, predecessorsOf } from './predecessors.ts'
 export const NOBODY = 'nobody'
 
 /**
- * The code of an owned version has this among its handlers. Releases before 0.7.0 keep the ownership through anybody's deploy, as they keep every field
- * that they do not know. But they make a new list of handlers, which voids it.
+ * The code of an owned version has this among its handlers. A stored version may have kept the
+ * ownership through a stranger's deploy. It then lacks the mark, which voids the ownership.
  */
 export const OWNED_MARK = '(owned)'
 

@@ -5,7 +5,7 @@
 // Votes for a predecessor (predecessors.ts) do not count against the object that its owner has created in its place.
 //
 // Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes no versions. So it is stored, repaired and handed over
-// with the record, also by earlier releases.
+// with the record.
 //
 //   actor = PREFIX · hash of both incarnations (8 digits) · hash of the voter (4 digits)
 //

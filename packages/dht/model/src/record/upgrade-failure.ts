@@ -20,7 +20,7 @@ export const UPGRADE_FAILURE = flagged({
 })
 
 export interface StoredUpgradeFailure {
-  /** The hash of the version's own code. Releases before 0.8.0 keep the field through a deploy, after which it is void. */
+  /** The hash of the version's own code. The field is void in a version with other code. */
   readonly of: string
   readonly failure: UpgradeFailure
 }

@@ -54,11 +54,6 @@ export function actorOf(database: Actor, epoch: number): Actor {
   return epoch === 0 ? database : derived(database, `${database}/${epoch}`)
 }
 
-/** As `actorOf`, in Halley's first release. */
-export function firstReleaseActorOf(database: Actor, epoch: number): Actor {
-  return epoch === 0 ? database : sha256(`${database}/${epoch}`).slice(0, 16)
-}
-
 /** The digits in which the names of one database differ. The other six are those of the database. */
 const OWN_DIGITS = 10
 

@@ -6,8 +6,6 @@
 //                  · 1 if versions wait for the object's onMerge, 2 if nothing merges them (1 byte) · for each owner: its hash (8 bytes),
 //                  and the bytes it holds (4 bytes) · `shrinkAt` (8 bytes) and 0 (4 bytes), unless it equals the time of the deletion or expiry
 //
-// Releases before 0.9.0 read `shrinkAt` as an owner who holds nothing.
-//
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
 // separately.
 
@@ -29,7 +27,7 @@ export interface IndexMark {
   readonly shrinkAt?: number
   /** The copy has concurrent versions that onMerge should merge; see `needsMerge`. */
   readonly apart?: true
-  /** The copy has concurrent versions that nothing merges. Earlier releases read this as `apart`, and find nothing to do. */
+  /** The copy has concurrent versions that nothing merges. */
   readonly unmerged?: true
   /** How much disk space the copy takes, for each owner. */
   readonly held: readonly OwnerBytes[]

@@ -1,17 +1,13 @@
 // Wire encoding of the caller of a request (request.ts). The comment above each write function lists the fields in order. Optional fields
 // are preceded by a byte of flags, with a bit for each. The caller's byte is full, so its new fields are tagged ones.
-import {
-  fromLegacyElapsed,
-  readProofOrLegacyLogin,
-  toLegacyElapsed,
-  writeLegacyLogin
-} from '../legacy/callers.ts'
+
 import { CAPABILITY_CHARACTERS, IDEMPOTENCY_KEY_CHARACTERS, REPLICAS } from '../limits.ts'
 import { LOGIN } from '../login.ts'
 import type { Mutable } from '../mutable.ts'
 import type { Attempt, Caller } from '../request.ts'
 import { list, PRESENCE, pair, text } from './codecs.ts'
 import { TaggedFields } from './fields.ts'
+import { fromLegacyElapsed, readProofOrLegacyLogin } from './old-caller.ts'
 import { NODE, QUORUM, readCoordinate, readKey, readNode, writeCoordinate } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
@@ -49,14 +45,13 @@ export const CALLER_FIELDS = new TaggedFields<Caller>({
  */
 export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void {
   const { id, address, coordinates, object, depth, capability, proof, attempt } = caller
-  const legacyLogin = to.isLegacy ? caller.login : undefined
   to.byte(
     (address === undefined ? 0 : CALLER.address) |
       (coordinates === undefined ? 0 : CALLER.coordinates) |
       (object === undefined ? 0 : CALLER.object) |
       (depth === undefined ? 0 : CALLER.depth) |
       (capability === undefined ? 0 : CALLER.capability) |
-      ((legacyLogin ?? proof) === undefined ? 0 : CALLER.proof) |
+      (proof === undefined ? 0 : CALLER.proof) |
       (hasMore ? CALLER.more : 0) |
       (attempt === undefined ? 0 : CALLER.attempt)
   )
@@ -66,8 +61,7 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
   if (object !== undefined) to.text(object)
   if (depth !== undefined) to.varint(depth)
   if (capability !== undefined) to.text(capability)
-  if (legacyLogin !== undefined) writeLegacyLogin(to, legacyLogin)
-  else if (proof !== undefined) to.text(proof)
+  if (proof !== undefined) to.text(proof)
   if (attempt !== undefined) writeAttempt(to, attempt)
 }
 
@@ -95,7 +89,7 @@ function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs, after }: Attemp
   )
   to.text(id)
   to.text(scope)
-  if (elapsedMs !== undefined) to.varint(to.isLegacy ? toLegacyElapsed(id, elapsedMs) : elapsedMs)
+  if (elapsedMs !== undefined) to.varint(elapsedMs)
   if (ttlMs !== undefined) to.varint(ttlMs)
   if (after !== undefined) to.text(after)
 }

@@ -2,10 +2,10 @@
 // only once. The hash is never sent with the source, so it cannot be wrong.
 
 import { sha256 } from '../key.ts'
-import { fromLegacyCode, toLegacyHandlers } from '../legacy/code.ts'
 import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
+import { fromLegacyCode } from '../old-data/code.ts'
 import { CODE_FIELDS, type Code } from '../record/code.ts'
 import { hex } from './codecs.ts'
 import type { Reader } from './reader.ts'
@@ -18,9 +18,8 @@ export const HASH = hex(64)
 
 /** flags (signature, omitted, fields) · the source, or its hash if it is omitted · number of handlers · their names · signature · fields */
 export function writeCode(to: Writer, code: Code): void {
-  const { source, hash, signature, isOmitted } = code
-  const handlers = to.isLegacy ? toLegacyHandlers(code) : code.handlers
-  const hasFields = CODE_FIELDS.areWritten(to, code)
+  const { source, hash, handlers, signature, isOmitted } = code
+  const hasFields = CODE_FIELDS.hasAny(code)
   to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0) | (hasFields ? FIELDS : 0))
   if (isOmitted) HASH.write(to, hash)
   else to.text(source)
@@ -42,11 +41,6 @@ export function readCode(from: Reader, mayOmit = false): Code {
   if (flags & SIGNATURE) code.signature = readSignature(from)
   if (flags & FIELDS) CODE_FIELDS.read(from, code)
   return fromLegacyCode(code)
-}
-
-/** Whether the bytes that `writeCode` has written end with tagged fields. */
-export function hasCodeFields([flags = 0]: Uint8Array): boolean {
-  return (flags & FIELDS) !== 0
 }
 
 function readHandler(from: Reader): string {

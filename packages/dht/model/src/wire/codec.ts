@@ -18,26 +18,16 @@ import { Reader } from './reader.ts'
 import { readRecord, writeRecord } from './record.ts'
 import { writer } from './writer.ts'
 
-/**
- * The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep them.
- * @param isLegacy whether release 0.3.0 has to read them
- */
-export function encodeRecord(record: ObjectRecord, isLegacy = false): Uint8Array {
-  const cached = cachedBytes(record, isLegacy)
-  if (cached !== undefined) return cached
-  writeRecord(writer.begin(isLegacy), record)
-  lastEncoded = { record, isLegacy, bytes: writer.shared() }
+/** The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep them. */
+export function encodeRecord(record: ObjectRecord): Uint8Array {
+  if (lastEncoded?.record === record) return lastEncoded.bytes
+  writeRecord(writer.begin(), record)
+  lastEncoded = { record, bytes: writer.shared() }
   return lastEncoded.bytes
 }
 
 /** Cache of the last record that was encoded or received in a write. A write sends the same record to several nodes and to the disk. */
-let lastEncoded:
-  | { readonly record: ObjectRecord; readonly isLegacy: boolean; readonly bytes: Uint8Array }
-  | undefined
-
-function cachedBytes(record: ObjectRecord, isLegacy: boolean): Uint8Array | undefined {
-  return lastEncoded?.record === record && lastEncoded.isLegacy === isLegacy ? lastEncoded.bytes : undefined
-}
+let lastEncoded: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
 
 /**
  * @param mayOmit whether sources may be omitted (record/sources.ts)
@@ -49,23 +39,19 @@ export function decodeRecord(bytes: Uint8Array, mayOmit = false): ObjectRecord {
   )
 }
 
-/**
- * The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep them.
- * @param isLegacy whether release 0.3.0 has to read them
- */
-export function encodeMessage(message: Message, isLegacy = false): Uint8Array {
+/** The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep them. */
+export function encodeMessage(message: Message): Uint8Array {
   if (message.type !== 'write' && message.type !== 'record') {
-    writeMessage(writer.begin(isLegacy), message)
+    writeMessage(writer.begin(), message)
     return writer.shared()
   }
   const { record } = message
-  writeMessage(writer.begin(isLegacy), message, omitRecord)
+  writeMessage(writer.begin(), message, omitRecord)
   const from = writer.length
-  const cached = cachedBytes(record, isLegacy)
-  if (cached !== undefined) writer.raw(cached)
+  if (lastEncoded?.record === record) writer.raw(lastEncoded.bytes)
   else writeRecord(writer, record)
   const bytes = writer.shared()
-  lastEncoded = { record, isLegacy, bytes: bytes.subarray(from) }
+  lastEncoded = { record, bytes: bytes.subarray(from) }
   return bytes
 }
 
@@ -76,15 +62,12 @@ function omitRecord(): void {}
 const COPIED_BYTES = 8_192
 
 /** Like `encodeMessage`, but a large record is returned as a second piece, which messages with the same record share. */
-export function encodeMessageInPieces(
-  message: Message,
-  isLegacy = false
-): readonly [Uint8Array, Uint8Array?] {
+export function encodeMessageInPieces(message: Message): readonly [Uint8Array, Uint8Array?] {
   const hasRecord = message.type === 'write' || message.type === 'record'
   if (!hasRecord || !message.record.siblings.some(({ state }) => state.length > COPIED_BYTES))
-    return [encodeMessage(message, isLegacy)]
-  writeMessage(writer.begin(isLegacy), message, omitRecord)
-  return [writer.shared(), encodeRecord(message.record, isLegacy)]
+    return [encodeMessage(message)]
+  writeMessage(writer.begin(), message, omitRecord)
+  return [writer.shared(), encodeRecord(message.record)]
 }
 
 /**
@@ -93,9 +76,8 @@ export function encodeMessageInPieces(
  */
 export function decodeMessage(bytes: Uint8Array): Message {
   const message = decodeChecked(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', readMarking)
-  // If the record is stored unchanged, the disk gets a copy of these bytes. They may have tagged fields.
-  if (message.type === 'write')
-    lastEncoded = { record: message.record, isLegacy: false, bytes: bytes.subarray(recordAt) }
+  // If the record is stored unchanged, the disk gets a copy of these bytes.
+  if (message.type === 'write') lastEncoded = { record: message.record, bytes: bytes.subarray(recordAt) }
   return message
 }
 

@@ -40,9 +40,10 @@ export class TaggedFields<T extends Extensible> {
     this.#fields = Object.entries(table).map(([name, field]) => ({ name, ...field }))
   }
 
-  /** Whether the value has tagged fields for this writer, so that the caller must call `write`. Release 0.3.0 reads no tagged fields. */
-  areWritten(to: Writer, value: T): boolean {
-    return !to.isLegacy && this.#hasAny(value)
+  /** Whether the value has tagged fields, so that the caller must call `write`. */
+  hasAny(value: T): boolean {
+    for (const { name } of this.#fields) if (value[name] !== undefined) return true
+    return value.unknownFields !== undefined
   }
 
   write(to: Writer, value: T): void {
@@ -81,7 +82,7 @@ export class TaggedFields<T extends Extensible> {
 
   /** How many bytes the value's tagged fields take. */
   sizeOf(value: T): number {
-    if (!this.#hasAny(value)) return 0
+    if (!this.hasAny(value)) return 0
     this.write(scratch.begin(), value)
     return scratch.length
   }
@@ -97,10 +98,5 @@ export class TaggedFields<T extends Extensible> {
     this.read(from, value)
     from.end()
     return value
-  }
-
-  #hasAny(value: T): boolean {
-    for (const { name } of this.#fields) if (value[name] !== undefined) return true
-    return value.unknownFields !== undefined
   }
 }

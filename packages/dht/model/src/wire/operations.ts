@@ -70,7 +70,7 @@ export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay 
   return flags & GET.seconded ? { request, via: 'checked' } : { request }
 }
 
-/** A call travels as a get with a payload and the terms of an instance, so that every release with classes reads it. */
+/** A call travels as a get with a payload and the terms of an instance. */
 function asCall(get: GetRequest): CallRequest | undefined {
   const { key, payload, instance, alone, pin, source, watching } = get
   if (payload === undefined || instance === undefined || (pin ?? source ?? watching) !== undefined)

@@ -3,7 +3,6 @@
 
 import type { Coordinate } from '../coordinate.ts'
 import { type Key, parseKey } from '../key.ts'
-import { fromLegacyTimers, toLegacyTimers } from '../legacy/timers.ts'
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
@@ -16,6 +15,7 @@ import {
   VECTOR_ENTRIES
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
+import { fromLegacyTimers } from '../old-data/timers.ts'
 import { parseQuorum, type Quorum } from '../quorum.ts'
 import { TIMER_FIELDS, type Timer } from '../record/timer.ts'
 import type { Actor, Dot, VersionVector } from '../record/version.ts'
@@ -100,11 +100,10 @@ const PLACES = ['primary', 'replica'] as const
 
 /** number of timers · for each: flags (every, failures, fields) · name · due · place (1 byte) · every · failures · fields */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
-  const entries = to.isLegacy ? toLegacyTimers(timers) : timers
-  to.varint(entries.length)
-  for (const timer of entries) {
+  to.varint(timers.length)
+  for (const timer of timers) {
     const { name, due, every, on, failures } = timer
-    const hasFields = TIMER_FIELDS.areWritten(to, timer)
+    const hasFields = TIMER_FIELDS.hasAny(timer)
     to.byte(
       (every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES) | (hasFields ? FIELDS : 0)
     )

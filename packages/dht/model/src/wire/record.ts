@@ -110,7 +110,7 @@ const KINDS = ['value', 'tombstone'] as const
  */
 function writeSibling(to: Writer, sibling: Sibling, code: Sibling['code']): void {
   const { timers, quorum, owner, expiresAt } = sibling
-  const hasFields = CONTENT_FIELDS.areWritten(to, sibling)
+  const hasFields = CONTENT_FIELDS.hasAny(sibling)
   to.byte(KINDS.indexOf(sibling.kind))
   to.byte(
     (code === undefined ? 0 : CODE) |

@@ -1,7 +1,7 @@
 // Wire encoding of a request with its caller. operations.ts and caller.ts have their fixed fields.
 
-import { fromLegacyPut, toLegacyRequest } from '../legacy/conditions.ts'
 import type { Message } from '../message.ts'
+import { fromLegacyPut } from '../old-data/conditions.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
 import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
@@ -38,7 +38,7 @@ const CLAIM = { tag: 7, codec: OWNER_CLAIM, isRequired: true } as const
 const GET_FIELDS = new TaggedFields<Omit<GetRequest, 'op'>>({ ownedBy: OWNED_BY })
 
 const FIELDS: Readonly<
-  Record<ClientRequest['op'], Pick<TaggedFields<Extensible>, 'areWritten' | 'write' | 'read'>>
+  Record<ClientRequest['op'], Pick<TaggedFields<Extensible>, 'hasAny' | 'write' | 'read'>>
 > = {
   get: GET_FIELDS,
   call: GET_FIELDS,
@@ -61,10 +61,9 @@ const OPERATIONS = ['get', 'put', 'delete', 'inspect'] as const
 const [HAS_FIELDS, HAS_CALLER_FIELDS] = [64, 128]
 
 /** operation and flags (1 byte) · key · the parts of this operation · its fields · caller · its fields · what the sender knows */
-export function writeRequest(to: Writer, { request: given, via, caller, knows }: RequestWithCaller): void {
-  const request = to.isLegacy ? toLegacyRequest(given) : given
+export function writeRequest(to: Writer, { request, via, caller, knows }: RequestWithCaller): void {
   const fields = FIELDS[request.op]
-  const [hasFields, hasCallerFields] = [fields.areWritten(to, request), CALLER_FIELDS.areWritten(to, caller)]
+  const [hasFields, hasCallerFields] = [fields.hasAny(request), CALLER_FIELDS.hasAny(caller)]
   const op = OPERATIONS.indexOf(request.op === 'call' ? 'get' : request.op)
   to.byte(op | (hasFields ? HAS_FIELDS : 0) | (hasCallerFields ? HAS_CALLER_FIELDS : 0))
   to.text(request.key)
@@ -83,7 +82,7 @@ export function readRequest(from: Reader): RequestWithCaller {
   if (op === undefined) throw new WireError(`${first} is not an operation`)
   let { request, via } = readOperation(from, op)
   if (first & HAS_FIELDS) FIELDS[op].read(from, request)
-  // A put without tagged fields may carry a conditional request in its old form (../legacy/conditions.ts).
+  // The previous release may send a conditional request as a plain put (../old-data/conditions.ts).
   if (request.op === 'put')
     request = (first & HAS_FIELDS ? undefined : fromLegacyPut(request)) ?? checkedPut(request)
   const { caller, hasMore } = readCaller(from)

@@ -75,7 +75,7 @@ const SEEN_READS = list(
 /** [`reads` or `stuck` (1 byte) · their list] · answer (1 byte) · the failure, or: coordinator · context · usage · the parts of this operation */
 export function writeResponse(to: Writer, response: ClientResponse): void {
   const reads = readsOf(response)
-  if (reads !== undefined && !to.isLegacy) {
+  if (reads !== undefined) {
     to.byte(BEGINNINGS.indexOf('reads'))
     SEEN_READS.write(to, reads)
   }

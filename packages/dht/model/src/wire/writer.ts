@@ -10,8 +10,6 @@ const SLAB_BYTES = 65_536
 const TAIL_BYTES = 1_024
 
 export class Writer {
-  /** Whether the current message is for release 0.3.0, which needs the old forms (../legacy). */
-  isLegacy = false
   #slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
   #memory = this.#slab.buffer
   /** Where the current message begins. */
@@ -19,8 +17,7 @@ export class Writer {
   #at = 0
 
   /** Begins a message. If an encoder failed before, what it had written is dropped. */
-  begin(isLegacy = false): this {
-    this.isLegacy = isLegacy
+  begin(): this {
     this.#at = this.#start
     return this
   }

@@ -32,7 +32,7 @@ import {
 import { ClusterId } from './cluster-id.ts'
 import type { Exchange } from './exchange.ts'
 import { Exclusion } from './exclusion.ts'
-import { type ClusterOptions, FIRST_RELEASE_CLUSTER_ID } from './greeting.ts'
+import { type ClusterOptions, NO_CLUSTER_ID } from './greeting.ts'
 import { Handshakes } from './handshakes.ts'
 import { type Introduced, Introductions } from './introduction.ts'
 import { Mismatches } from './mismatches.ts'
@@ -44,7 +44,7 @@ import { TrustedPeers } from './trusted-peers.ts'
 
 /** Networks without cluster options are all in one cluster. */
 const ANY_CLUSTER: ClusterOptions = {
-  kept: { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true },
+  kept: { id: NO_CLUSTER_ID, former: [], isShared: true },
   placement: 'any',
   known: new Set(),
   isEmpty: () => true,

@@ -15,13 +15,7 @@ import { randomBytes } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { NodeId } from '../port.ts'
-import {
-  FIRST_RELEASE_CLUSTER_ID,
-  type Greeting,
-  hasOutdatedId,
-  isSameCluster,
-  type StoredCluster
-} from './greeting.ts'
+import { type Greeting, hasOutdatedId, isSameCluster, NO_CLUSTER_ID, type StoredCluster } from './greeting.ts'
 import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
@@ -146,7 +140,7 @@ export class ClusterId {
     clearInterval(this.#waitTimer)
     const { id: before, former } = this.#stored
     const earlier = before === undefined ? former : [before, ...former]
-    const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
+    const others = earlier.filter((one) => one !== id && one !== NO_CLUSTER_ID)
     // A node that has waited for this maker to generate the id is a founder too.
     const hasWaitedForMaker =
       this.state === 'waiting' && this.#candidate !== this.#parts.self && other.maker === this.#candidate

@@ -14,8 +14,8 @@
 import type { RoleClaim } from '@halley/membership'
 import type { Mutable, QuorumSettings } from '@halley/model'
 
-/** The id of a cluster that began with Halley's first release, whose nodes have none. Only a name tells such clusters apart. */
-export const FIRST_RELEASE_CLUSTER_ID = 'none'
+/** Stands for the id of a cluster whose data folders have none. Only a name tells such clusters apart. */
+export const NO_CLUSTER_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
 export interface StoredCluster {
@@ -91,17 +91,14 @@ export interface Greeting extends RoleClaim {
   readonly isReclaimable?: true
   /** Whether the node used to meet its own cluster at the bootstrap address where it has now found the peer. */
   readonly reclaims?: true
-  /** Whether the node has no objects. Absent up to 0.4.0. */
+  /** Whether the node has no objects. */
   readonly isEmpty?: true
-  /** See `Exposure`. Absent up to 0.5.0. */
+  /** See `Exposure`. */
   readonly isExposed?: true
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
-  /**
-   * Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. Absent up to 0.4.0, whose nodes heed neither `agreed` nor the
-   * quorum of a caller.
-   */
+  /** Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. */
   readonly abstains?: boolean
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'

@@ -14,7 +14,6 @@
 //   3. Handshakes may overlap. One admits no node if this node's stored cluster has changed since it sent its greeting.
 import { setTimeout as pause } from 'node:timers/promises'
 import { isVisitorBy } from '@halley/membership'
-import { quorumsDiffer } from '@halley/model'
 import type { Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import { openStream } from '../libp2p/dial.ts'
@@ -217,16 +216,10 @@ export class Handshakes {
   #noteRoles(peer: PeerState, own: Greeting, other: Greeting): void {
     const { peers, events } = this.#parts
     peer.seesVisitor = isVisitorBy(own, other)
-    const isVisitor = isVisitorBy(other, own) || this.#isUnfitAsHome(peer, other)
+    const isVisitor = isVisitorBy(other, own)
     if (peer.isVisitor === isVisitor) return
     for (const state of [peer, ...peers.ofPeer(peer.connection.remotePeer)]) state.isVisitor = isVisitor
     events.onRole(peer.connection)
-  }
-
-  /** Whether the peer is untrusted, runs 0.4.0 or earlier, and has another quorum than the agreed one. As a home it would coordinate with its own. */
-  #isUnfitAsHome(peer: PeerState, { quorum, abstains }: Greeting): boolean {
-    const { vote, trusted } = this.#parts
-    return abstains === undefined && quorumsDiffer(quorum, vote?.agreed) && !trusted.has(peer.id)
   }
 
   #updateOwnRole(peer: PeerState, own: Greeting, other: Greeting): void {
@@ -265,7 +258,7 @@ export class Handshakes {
     const { exclusion, mismatches } = this.#parts
     const mismatch = mismatches.report(peer.id, 'version', explainOutdated(why, peer.description))
     exclusion.noteRefusal(peer, mismatch)
-    // A node of 0.1.0 redials as soon as the connection ends, so it ends only after the delay.
+    // The delay keeps a peer that redials at once from doing so in a loop.
     refuseAndClose(peer, 'later')
   }
 

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import { defined } from '@halley/model'
 import type { ClusterId } from './cluster-id.ts'
-import { FIRST_RELEASE_CLUSTER_ID, type Greeting } from './greeting.ts'
+import { type Greeting, NO_CLUSTER_ID } from './greeting.ts'
 import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
@@ -36,8 +36,6 @@ export class OwnGreeting {
     const { stored, isFounder, candidate } = this.#clusterId
     const { id, former, maker } = stored
     const { agreed, abstains = false } = this.#parts.vote ?? {}
-    // A founder with data is not reclaimed, although one of 0.5.0 would allow it.
-    const reclaims = found !== undefined && (found.isEmpty || !found.isReclaimable)
     return {
       ...defined({ id }),
       former,
@@ -45,7 +43,7 @@ export class OwnGreeting {
       ...(isFounder && isEmpty() && { isReclaimable: true }),
       ...(isEmpty() && { isEmpty: true }),
       ...(this.#isExposed && { isExposed: true }),
-      ...(reclaims && { reclaims }),
+      ...(found && { reclaims: true }),
       ...defined({ name }),
       placement,
       ...(quorum && { quorum, abstains }),
@@ -58,14 +56,14 @@ export class OwnGreeting {
   #isWillingToAdoptIdOf(peer: PeerState): boolean {
     const { known, isEmpty } = this.#parts.options
     const { id, isShared } = this.#clusterId.stored
-    // A node that was upgraded from Halley's first release has no id, and follows a node that it knew before.
-    if (isShared) return id === FIRST_RELEASE_CLUSTER_ID && known.has(peer.id)
+    // A node whose data folder has no id follows a node that it knew before.
+    if (isShared) return id === NO_CLUSTER_ID && known.has(peer.id)
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     return id === undefined || peer.connection.direction === 'outbound' || isEmpty()
   }
 
-  /** An exposed peer exposes this node, which tells its other peers. A node of 0.5.0 shows that it is exposed only by its addresses. */
+  /** An exposed peer exposes this node, which tells its other peers. So does a peer with a public address. */
   noteExposure(peer: PeerState, other: Greeting): void {
     const { exposure, placement } = this.#parts.options
     if (this.#isExposed || exposure === undefined || other.secret === 'required') return

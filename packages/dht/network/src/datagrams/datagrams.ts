@@ -10,7 +10,7 @@ import { randomInt } from 'node:crypto'
 import { BlockList, isIPv6 } from 'node:net'
 import { every, steadyMs } from '@halley/clock'
 import { BUCKET_SIZE, type Roster, targetOf } from '@halley/membership'
-import { LEVELS, LruMap, memoize, parsePeerVersion } from '@halley/model'
+import { LruMap, memoize } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { peerAddressText, withinLimit } from '../addresses.ts'
@@ -88,13 +88,8 @@ export class Datagrams {
   readonly #testedAt = new WeakMap<Connection, string>()
   /** The homes that have not answered their last question. */
   readonly #unanswered = new LruMap<NodeId, true>(UNANSWERED)
-  /** The connections to homes that run a release before 0.9.0. Closed ones are removed with each retest. */
-  readonly #earlierReleases = new Set<Connection>()
   readonly #tests = new Map<Connection, AbortController>()
-  readonly #stopRetests = every(RETEST_MS, () => {
-    this.#retest()
-    for (const one of this.#earlierReleases) if (one.status !== 'open') this.#earlierReleases.delete(one)
-  })
+  readonly #stopRetests = every(RETEST_MS, () => this.#retest())
   #lastQuestion = { atMs: Number.NEGATIVE_INFINITY, peersSince: 0 }
   #own: { readonly atMs: number; readonly addresses: Report['addresses'] } | undefined
   #isSmall = true
@@ -122,14 +117,13 @@ export class Datagrams {
   }
 
   /** A home is connected, or has new addresses. It is tested only at the IP address of its connection, so it cannot aim the test at others. */
-  onHome(connection: Connection, agent: string, addresses: readonly string[]): void {
+  onHome(connection: Connection, addresses: readonly string[]): void {
     const { roster, named, presence } = this.#init
     if (this.#isSmall && roster.size >= this.#init.smallNetwork) this.#grow()
-    if (parsePeerVersion(agent).forms < LEVELS.release09) this.#earlierReleases.add(connection)
     const id = connection.remotePeer.toString()
     const ip = ipOf(farEndOf(connection))
     const listener = listenersIn(addresses).find(({ host, isName }) => isName || host === ip)
-    if (ip === undefined || listener === undefined || !isDirect(connection) || !takesDatagrams(agent))
+    if (ip === undefined || listener === undefined || !isDirect(connection))
       return presence.answersAt(id, undefined)
     const address = `/ip${isIPv6(ip) ? 6 : 4}/${ip}/udp/${listener.port}`
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
@@ -146,7 +140,7 @@ export class Datagrams {
     key: Uint8Array,
     request: Pick<Exchange, 'signal' | 'onOverdue'>
   ): Promise<NodeId[] | undefined> {
-    const { host, presence, named, roster } = this.#init
+    const { host, presence, named, roster, cluster } = this.#init
     const known = roster.get(id)
     if (!known?.connected && !presence.maySight(id)) return undefined
     const address = known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
@@ -156,7 +150,7 @@ export class Datagrams {
     if (answers !== undefined) this.#unanswered.delete(id)
     else for (const connection of host.getConnections(parsedPeerId(id))) void this.#test(connection)
     const report = answers && unlessThrown(() => decodeAnswers(answers))
-    if (report === undefined || !takesDatagrams(report.agent)) return undefined
+    if (report === undefined || cluster.whyOutdated?.(report.agent) !== undefined) return undefined
     const nearest = unlessThrown(() =>
       decodeResponse(report.nearest).flatMap((peer) => named.add(peer) ?? [])
     )
@@ -175,9 +169,7 @@ export class Datagrams {
     const { name, secretOptional } = this.#init.cluster
     const { id, keys } = this.#init.credentials()
     const derived = keys.map((key) => datagramKeys.getOrInsertComputed(key, () => datagramKeyOf(key)))
-    // Releases before 0.9.0 use the secret's key itself. Their questions are answered, and this node asks as they do while one is connected.
-    const known = this.#earlierReleases.size > 0 ? [...keys, ...derived] : [...derived, ...keys]
-    const psks = keys.length === 0 || secretOptional ? [...known, NO_SECRET] : known
+    const psks = keys.length === 0 || secretOptional ? [...derived, NO_SECRET] : derived
     return { prologue: prologueOf(id, name), psks }
   }
 
@@ -254,10 +246,6 @@ export class Datagrams {
 
 export function isPlainTcp(address: string): boolean {
   return TCP.test(address)
-}
-
-function takesDatagrams(agent: string): boolean {
-  return parsePeerVersion(agent).forms >= LEVELS.release06
 }
 
 /** Where a node with these addresses may take datagrams. If it needs a relay, then only at the public ones, which it has proved. */

@@ -38,7 +38,7 @@ export function hasSideChannel(connection: MessageStream): connection is Message
 
 /** The bypasses of one connection's streams. */
 export class Bypasses {
-  /** Whether this node may invite the peer. An earlier release would close the connection. */
+  /** Whether this node may invite the peer. A plain libp2p peer would close the connection. */
   isAllowed = false
   readonly channel: SideChannel
   readonly #isHoldingFrames: () => boolean

@@ -1,33 +1,15 @@
 // libp2p's identify and identify push, by which peers tell each other their addresses.
 //
-// A node of 0.3.0 ignores roles (membership/src/overlay/roles.ts), and takes every peer with an address for a home. So a visiting node tells
-// its addresses only to peers that it has identified, and that do not run 0.3.0. A peer that asks sooner gets an answer without addresses, and a push later.
-//
-// A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it into their routing tables. It still answers, so that others can join through it.
-import { defined, LEVELS, parsePeerVersion } from '@halley/model'
-import {
-  type IdentifyComponents,
-  type IdentifyInit,
-  type IdentifyPushInit,
-  identify,
-  identifyPush
-} from '@libp2p/identify'
-import {
-  type Connection,
-  type IdentifyResult,
-  type StreamHandler,
-  serviceCapabilities,
-  start,
-  stop
-} from '@libp2p/interface'
+// A visiting node that cannot be dialled does not offer Kademlia, because plain peers would put it into their
+// routing tables. It still answers, so that others can join through it.
+import { defined } from '@halley/model'
+import { type IdentifyInit, type IdentifyPushInit, identify, identifyPush } from '@libp2p/identify'
+import { type Connection, type IdentifyResult, serviceCapabilities, start, stop } from '@libp2p/interface'
 import { peerAddresses } from '../addresses.ts'
-import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../protocol.ts'
-import { withHandler, withParts } from './components.ts'
+import { KAD_PROTOCOL } from '../protocol.ts'
+import { withParts } from './components.ts'
 import { forUnverifiedAddresses } from './transient-peers.ts'
 import type { Components } from './types.ts'
-
-/** How long a visiting node waits to identify a peer before it answers that peer. Two visiting nodes would otherwise wait for each other. */
-const WAIT_MS = 500
 
 /** The factories of both services. */
 export function identifyServices(
@@ -36,13 +18,10 @@ export function identifyServices(
   isVisitor: () => boolean,
   isUnreachable: () => boolean
 ) {
-  /** Has only the connections whose peers are identified. */
-  const knowsRoles = new WeakMap<Connection, boolean>()
-  /** For each connection whose answer is waiting, the function that ends the wait. */
-  const waiting = new WeakMap<Connection, () => void>()
+  /** The connections whose peers are identified. */
+  const identified = new WeakSet<Connection>()
   /** The connections whose peers are owed a push. */
   const untold = new WeakSet<Connection>()
-  const mayTell = (connection: Connection): boolean => !isVisitor() || knowsRoles.get(connection) === true
 
   const offered = (protocols: string[]): string[] =>
     isVisitor() && isUnreachable() ? protocols.filter((one) => one !== KAD_PROTOCOL) : protocols
@@ -57,26 +36,10 @@ export function identifyServices(
     return withParts(components, { peerStore: { ...peerStore, get } })
   }
 
-  // Wraps the handler that answers identify requests.
-  const discreet = (answer: StreamHandler, components: Components): StreamHandler => {
-    let blank: Promise<StreamHandler> | undefined
-    return async (stream, connection) => {
-      if (!mayTell(connection))
-        await new Promise<void>((resolve) => {
-          waiting.set(connection, resolve)
-          setTimeout(resolve, WAIT_MS).unref()
-        })
-      if (mayTell(connection)) return answer(stream, connection)
-      untold.add(connection)
-      blank ??= withoutAddresses(init, withOwnOffer(checked(components)))
-      return (await blank)(stream, connection)
-    }
-  }
-
   const push = (components: Components) => {
     const { connectionManager, events } = components
     // libp2p skips a peer that is not identified yet, which would never learn of the change. Here its push waits.
-    const isDue = (one: Connection): boolean => untold.has(one) && knowsRoles.has(one) && mayTell(one)
+    const isDue = (one: Connection): boolean => untold.has(one) && identified.has(one)
     const getConnections = () =>
       connectionManager.getConnections().filter((one) => isDue(one) && untold.delete(one))
     const registrar = {
@@ -89,8 +52,7 @@ export function identifyServices(
     )
     events.addEventListener('peer:identify', ({ detail }) => {
       const { connection } = detail
-      knowsRoles.set(connection, !ignoresRoles(detail))
-      waiting.get(connection)?.()
+      identified.add(connection)
       if (isDue(connection)) void service.push()
     })
     return {
@@ -104,7 +66,7 @@ export function identifyServices(
       }
     }
   }
-  return { identify: withHandler((all) => identify(init)(withOwnOffer(checked(all))), discreet), push }
+  return { identify: (all: Components) => identify(init)(withOwnOffer(checked(all))), push }
 }
 
 /** The components through which identify passes on what a peer says. They leave out the addresses that are not usable. */
@@ -139,18 +101,5 @@ function checked(components: Components): Components {
         return events.safeDispatchEvent(type, init)
       }
     }
-  })
-}
-
-function ignoresRoles({ protocols, agentVersion = '' }: IdentifyResult): boolean {
-  return protocols.includes(HALLEY_PROTOCOL) && parsePeerVersion(agentVersion).forms < LEVELS.fields
-}
-
-/** The handler of a second identify service, which sees no addresses and is not registered. */
-function withoutAddresses(init: IdentifyInit, components: IdentifyComponents): Promise<StreamHandler> {
-  return new Promise((resolve, reject) => {
-    const registrar = { handle: async (_: string, handler: StreamHandler) => resolve(handler) }
-    const addressManager = { getAddresses: () => [] }
-    start(identify(init)(withParts(components, { registrar, addressManager }))).catch(reject)
   })
 }

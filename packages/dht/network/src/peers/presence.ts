@@ -50,7 +50,7 @@ export interface PresenceParent {
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
   /** A home is connected, or has pushed new addresses. */
-  onHome(connection: Connection, agent: string, addresses: readonly string[]): void
+  onHome(connection: Connection, addresses: readonly string[]): void
   /** A node has reported its addresses, in a datagram or on a connection. */
   onAddresses(peer: NodeId, addresses: readonly string[]): void
   /** A peer of the same cluster is connected, whichever protocols it supports. */
@@ -322,8 +322,6 @@ export class Presence {
     }
     this.#parent.onAdmitted(connection, { ...identified, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
-    if (needsIdentify && protocols.includes(HALLEY_PROTOCOL))
-      this.#parent.events.onProbing?.(remotePeer.toString(), agent)
     // Identify has yet to store the peer's addresses, and to tell the program's topologies.
     if (needsIdentify) await identifying
     const isNode =
@@ -441,7 +439,7 @@ export class Presence {
     const isHome = addresses.length > 0 && !this.#access.isVisitor(connection.remotePeer)
     if (!isHome) return false
     const isNew = this.#roster.reached(id, addresses, steadyMs(), source)
-    this.#parent.onHome(connection, this.#identified.get(id)!, addresses)
+    this.#parent.onHome(connection, addresses)
     if (!isNew) return false
     this.#roster.get(id)!.metAs = this.#access.metAs(connection)
     this.#parent.onNewNode(id)

@@ -3,7 +3,6 @@
 // A line is slow while bytes keep arriving on it, and complete no frame. Only the receiver sees that, because the sender's system takes
 // megabytes at once. So the receiver answers with an empty frame, a receipt, and both nodes extend the timeouts of their RPCs to each other.
 import { steadyMs } from '@halley/clock'
-import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Libp2p } from '@libp2p/interface'
 import { onBytesOf } from '../libp2p/heartbeats.ts'
 import { onDisconnect } from '../libp2p/stalls.ts'
@@ -30,7 +29,6 @@ interface SlowLinesParent {
 
 /** What has arrived from a peer since its last frame, or since the last receipt. */
 interface Arrivals {
-  readonly takesReceipts: boolean
   bytes: number
   firstMs: number
   lastMs: number
@@ -40,25 +38,18 @@ interface Arrivals {
 
 export class SlowLines {
   readonly #parent: SlowLinesParent
-  readonly #takesReceipts: boolean
   readonly #peers = new Map<NodeId, Arrivals>()
 
-  /** @param agent this node's, which tells its peers whether to send receipts. One may come before its sender is admitted here. */
-  constructor(
-    host: Pick<Libp2p, 'addEventListener' | 'getConnections'>,
-    agent: string,
-    parent: SlowLinesParent
-  ) {
-    this.#takesReceipts = takesReceipts(agent)
+  constructor(host: Pick<Libp2p, 'addEventListener' | 'getConnections'>, parent: SlowLinesParent) {
     this.#parent = parent
     onDisconnect(host, (peer) => this.#peers.delete(peer))
   }
 
   /** A node of the same cluster is connected. */
-  onAdmitted(connection: Connection, agent = ''): void {
+  onAdmitted(connection: Connection): void {
     if (connection.status !== 'open') return
     const peer = connection.remotePeer.toString()
-    this.#peers.set(peer, { takesReceipts: takesReceipts(agent), bytes: 0, firstMs: 0, lastMs: 0 })
+    this.#peers.set(peer, { bytes: 0, firstMs: 0, lastMs: 0 })
     onBytesOf(connection, ({ data }) => this.#onBytes(peer, data.byteLength))
   }
 
@@ -66,7 +57,7 @@ export class SlowLines {
   takes(peer: NodeId, frame: Uint8Array): boolean {
     const arrivals = this.#peers.get(peer)
     if (arrivals !== undefined) arrivals.bytes = 0
-    const isReceipt = frame.length === 0 && this.#takesReceipts
+    const isReceipt = frame.length === 0
     if (isReceipt) this.#report(peer)
     return isReceipt
   }
@@ -82,7 +73,7 @@ export class SlowLines {
     if (arrivals.bytes < RECEIPT.bytes || now - arrivals.firstMs < RECEIPT.ms) return
     arrivals.bytes = 0
     this.#report(peer)
-    if (arrivals.takesReceipts) this.#parent.send(peer, EMPTY)
+    this.#parent.send(peer, EMPTY)
   }
 
   #report(peer: NodeId, repeats = REPEAT.times): void {
@@ -95,8 +86,4 @@ export class SlowLines {
     }
     if (repeats > 0) arrivals.timer = setTimeout(repeat, REPEAT.ms).unref()
   }
-}
-
-function takesReceipts(agent: string): boolean {
-  return parsePeerVersion(agent).forms >= LEVELS.release09
 }

@@ -1,7 +1,6 @@
 // Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
 // reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
-import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
 import { isPrivate } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -29,18 +28,16 @@ const RETRY_MS = 60_000
 export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   // Only the node with the smaller id moves the traffic, so that the two do not race.
   const isLeader = ({ remotePeer }: Connection): boolean => host.peerId.toString() < remotePeer.toString()
-  // The dialler is the first to finish the meeting. Releases before 0.8.0 leave the punch to the leader.
-  const beginsPunch = (relayed: Connection, agent = ''): boolean =>
-    parsePeerVersion(agent).forms >= LEVELS.release08 ? relayed.direction === 'outbound' : isLeader(relayed)
   const hasDirect = ({ remotePeer }: Connection): boolean =>
     host.getConnections(remotePeer).some(isOpenAndDirect)
 
-  async function tryDirect(relayed: Connection, { listenAddrs, agentVersion }: IdentifyInfo): Promise<void> {
+  async function tryDirect(relayed: Connection, { listenAddrs }: IdentifyInfo): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
       const waitMs = addresses.every(isPrivate) ? LAN_MS : DIAL_MS
       if (await Promise.race([dial(host, addresses), pause(waitMs, false, { ref: false })])) return
-      if (beginsPunch(relayed, agentVersion) && (await punch.through(relayed))) return
+      // The dialler begins the punch, because it is the first to finish the meeting.
+      if (relayed.direction === 'outbound' && (await punch.through(relayed))) return
       await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || hasDirect(relayed)) return
     }

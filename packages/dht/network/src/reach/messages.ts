@@ -34,7 +34,7 @@ export interface PunchOffer {
   /** The id of the sender's UDX stream. */
   readonly id: number
   readonly at: readonly Endpoint[]
-  /** The sender can continue on another stream after a gap (resumable-stream.ts). Releases before 0.9.0 cannot. */
+  /** Always sent. Without it, the previous release would not resume the stream (resumable-stream.ts). */
   readonly resumes?: true
 }
 
@@ -85,13 +85,13 @@ export function readHandover({ from }: Fields): NodeId {
   return readPeerId('from', from)
 }
 
-export function readPunchOffer({ token, id, at, resumes }: Fields): PunchOffer {
+export function readPunchOffer({ token, id, at }: Fields): PunchOffer {
   if (!isToken(token)) throw invalid('token', 'up to 16 hex digits')
   if (!isPositiveInteger(id, 2 ** 32 - 1)) throw invalid('id', 'a stream id')
   if (!Array.isArray(at)) throw invalid('at', 'a list')
-  // Earlier versions pass on unchecked what third nodes told them, so a bad entry is not the sender's fault.
+  // The sender has these addresses from third nodes, so a bad entry is not the sender's fault.
   const endpoints = at.filter(isEndpoint).map(({ host, port }) => ({ host, port }))
-  return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES), ...(resumes === true && { resumes }) }
+  return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES) }
 }
 
 /** Whether the peer's probes were answered. */

@@ -4,7 +4,6 @@
 // This file decides when a connection is checked (libp2p/heartbeats.ts), and how long it may be silent. If it is dead, this node redials the
 // peer at once, and tells it to close the old connection too. If it is only stalled (libp2p/stalls.ts), the peer is told to stall it as well.
 import { every, steadyMs } from '@halley/clock'
-import { LEVELS, parsePeerVersion } from '@halley/model'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { hangUp } from '../faults.ts'
 import { openStream } from '../libp2p/dial.ts'
@@ -78,15 +77,15 @@ export class Moves {
   }
 
   /** A peer is connected. */
-  onAdmitted(connection: Connection, agent = ''): void {
+  onAdmitted(connection: Connection, speaksHalley: boolean): void {
     this.#starts.set(connection, { route: this.#routeOf(connection), networks: this.#networks })
     onStall(connection, (isStalled) => isStalled && this.#giveUpRelayed(connection))
     // A peer that misses the notice finds out by itself.
-    this.#notify(connection, agent).catch(() => {})
+    this.#notify(connection, speaksHalley).catch(() => {})
   }
 
   /** Tells the peer what has become of the older connections to it. The stalled ones end if it has none of them any longer. */
-  async #notify(connection: Connection, agent: string): Promise<void> {
+  async #notify(connection: Connection, speaksHalley: boolean): Promise<void> {
     let hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
     const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
     // The next poll would notice a move too, but only after this notice.
@@ -95,8 +94,7 @@ export class Moves {
       hangUp(old, 'this machine has moved')
       hasClosed = true
     }
-    const knowsStalls = parsePeerVersion(agent).forms >= LEVELS.release09
-    const kept = knowsStalls ? stalled.filter(({ status }) => status === 'open') : []
+    const kept = speaksHalley ? stalled.filter(({ status }) => status === 'open') : []
     // The peer would close all others, also one that has come back from a stall meanwhile.
     const isInUse = (other: Connection): boolean =>
       other !== connection && isLive(other) && carriesProgram(other)

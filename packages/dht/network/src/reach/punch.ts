@@ -1,7 +1,7 @@
 // UDP hole punching: opens a direct connection between two nodes behind NAT. They coordinate over their relayed connection:
 //
 //     A ◄── { token, id, at } ──► B      at: the public addresses of the node's UDP socket
-//     A ◄── {} ──► B                     A sends this with its offer, and B echoes it; earlier releases time that, instead of a ping
+//     A ◄── {} ──► B                     A sends this with its offer, and B echoes it
 //     A ── {} ──► B                      both send probes to each other's addresses (udp-socket.ts), at the same moment
 //     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an ordinary connection
 //
@@ -188,7 +188,7 @@ export class Punch {
 
 function connect(socket: UdpSocket, id: number, other: PunchOffer, endpoint: Endpoint): ByteStream {
   const numbered = (turn: number) => socket.connect((id + turn) >>> 0, (other.id + turn) >>> 0, endpoint)
-  return other.resumes ? new ResumableStream(numbered) : numbered(0)
+  return new ResumableStream(numbered)
 }
 
 /** The address to which `listen` confines the socket. A wildcard, or addresses of both IP versions, leave it open to all. */

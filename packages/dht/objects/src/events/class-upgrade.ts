@@ -68,7 +68,7 @@ export function nextUpgradeRun(
 
   const incoming = stateToUpgrade(version, former)
   const fields = classFieldsOf(trial.reply)
-  // Code from an earlier release of Halley reports no fields, and plans the upgrade itself.
+  // Stored code may report no fields. It then plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
   const { plan, removed } = planUpgrade(

@@ -184,7 +184,7 @@ const REPLY_OVERHEAD = 128
 /** The reply of a handler that returned nothing. */
 const NOTHING = encodeValue(null)
 
-/** The response of a node that leaves a get or put to the coordinator (restricted.ts). The code's name comes from Halley's first release. */
+/** The response of a node that leaves a get or put to the coordinator (restricted.ts). */
 export const DECLINED: FailedResponse = {
   ok: false,
   failure: { code: HEDGE_DECLINED, message: 'the object’s handlers are to run at its coordinator' }

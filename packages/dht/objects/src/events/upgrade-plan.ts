@@ -176,7 +176,7 @@ export function planUpgrade(
     // A field that was removed earlier is not new. Nor is an optional one, unless the former version is known to have lacked it.
     if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
     if (goneSetters.includes(bare(field))) returns(field, plan.converted)
-    // The Bloom filter of removed names from release 0.3.0 has false positives, so the author has to decide, in onUpgrade.
+    // The Bloom filter of removed names has false positives, so the author has to decide, in onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }

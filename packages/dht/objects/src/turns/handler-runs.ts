@@ -11,7 +11,7 @@
 // 1. Every outcome in `turn.outcomes` has been checked against what its kind of event allows.
 // 2. A handler that has seen the unwritten changes of a shared commit makes no network call, because the call would reveal them.
 // 3. A suspended handler is either resumed or dropped, so the sandbox can free it.
-import { CRDT_TOO_NEW, type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
+import { type Failure, isOrdered, type Mutable, type NodeId } from '@halley/model'
 import { attachmentsAfter, withoutDroppedAttachments } from '../attached.ts'
 import { Batch } from '../batch.ts'
 import type { Trigger } from '../budgets/spending.ts'
@@ -37,32 +37,22 @@ import { violationEffect } from './results.ts'
 import type { SharedCommits } from './shared-commits.ts'
 
 /** Whether one of the `n` homes of this list comes after this node, is up, and would get to run the event. */
-export type HasSuccessor = (
-  list: readonly NodeId[],
-  n: number,
-  event: Pick<Turn, 'request' | 'caller'>
-) => boolean
-
-/** What the runs need to know about other nodes (`ObjectsInit`, in ../objects.ts). */
-interface OtherNodes {
-  readonly hasSuccessor?: HasSuccessor
-  readonly knowsCrdt?: (homes: readonly NodeId[]) => boolean
-}
+export type HasSuccessor = (list: readonly NodeId[], n: number) => boolean
 
 export class HandlerRuns {
   /** The handlers that wait for other instances. */
   readonly reads: Reads
   readonly #parts: TurnParts
   readonly #sharedCommits: SharedCommits
-  readonly #otherNodes: OtherNodes
+  readonly #hasSuccessor: HasSuccessor | undefined
   /** Turns that have taken their outcome from a batch. A loop continues them, because a recursion would be as deep as the batch is long. */
   readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
 
-  constructor(parts: TurnParts, sharedCommits: SharedCommits, otherNodes: OtherNodes) {
+  constructor(parts: TurnParts, sharedCommits: SharedCommits, hasSuccessor: HasSuccessor | undefined) {
     const { options, counts, emit } = parts
     this.#parts = parts
     this.#sharedCommits = sharedCommits
-    this.#otherNodes = otherNodes
+    this.#hasSuccessor = hasSuccessor
     this.reads = new Reads({ options, counts, emit, ready: (turn) => this.#returnToGate(turn) })
   }
 
@@ -142,7 +132,6 @@ export class HandlerRuns {
     accounting.noteIfWriting(turn, invocation, checked)
     const decline = knownDecline ?? this.#reasonToDecline(turn, invocation, checked)
     if (decline !== undefined) return fail(turn, decline)
-    if (this.#isTooNew(turn, checked)) return fail(turn, CRDT_TOO_NEW)
     if (outcome.ok && !checked.ok) emit(violationEffect(turn.id, invocation, checked.failure))
 
     let kept = withoutDroppedAttachments(turn.request, invocation, checked)
@@ -159,20 +148,13 @@ export class HandlerRuns {
    * ordered object hands over its group instead.
    */
   #reasonToDecline(turn: Turn, invocation: Invocation, result: Outcome | Waiting): Failure | undefined {
-    const { request, caller, options, list = [] } = turn
+    const { request, options, list = [] } = turn
     const failure = settingInTheWay(invocation, result, options)
     if (failure === undefined || isOrdered(request.key) || !mayCall(request)) return undefined
     // An outranked rival must not move the object's events to another node.
     const { rivalry, quorum } = turn.facts as EventFacts
     if (rivalry?.outranked.has(invocation.rival ?? '')) return undefined
-    return this.#otherNodes.hasSuccessor?.(list, quorum.n, { request, caller }) ? failure : undefined
-  }
-
-  /** Whether a put or a deploy brings code with crdt fields, which some node could not run. */
-  #isTooNew({ request, list = [], facts }: Turn, outcome: Outcome): boolean {
-    if (request.op !== 'put' || request.code === undefined || !outcome.ok || !outcome.declaration)
-      return false
-    return this.#otherNodes.knowsCrdt?.(list.slice(0, facts?.quorum.n)) === false
+    return this.#hasSuccessor?.(list, quorum.n) ? failure : undefined
   }
 
   // ── suspended handlers ──

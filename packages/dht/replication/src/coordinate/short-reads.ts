@@ -32,10 +32,6 @@ import { Question, ShortRead } from './short-read.ts'
 export interface ShortReadsInit extends Pick<Parts, 'self' | 'remote' | 'now'> {
   readonly responseTimes: ResponseTimes
   readonly hedging: Hedging
-  /** Whether the node's release can answer a read with `same`. */
-  readonly comparesCopies: (node: NodeId) => boolean
-  /** Whether the node's release can answer a read with `history`. */
-  readonly tellsHistory: (node: NodeId) => boolean
 }
 
 export interface ShortReadRequest {
@@ -79,11 +75,11 @@ export class ShortReads {
     spared: NodeId | undefined,
     done: (record: ObjectRecord | undefined, read: ShortRead) => void
   ): void {
-    const { self, comparesCopies, tellsHistory } = this.#init
+    const { self } = this.#init
     const formFor = (node: NodeId): Form | undefined => {
       if (node === self || node === spared) return undefined
-      if (own !== undefined) return comparesCopies(node) ? { knows: own } : WHOLE
-      return node !== request.homes[0] && tellsHistory(node) ? BRIEF : WHOLE
+      if (own !== undefined) return { knows: own }
+      return node === request.homes[0] ? WHOLE : BRIEF
     }
     this.#ask(request, formFor, (read) => {
       const record = own ?? read.copy
@@ -94,10 +90,7 @@ export class ShortReads {
 
   /** Asks all but the first home, which the caller has asked for its reply. */
   check(request: ShortReadRequest): Check {
-    const formFor = (node: NodeId): Form | undefined => {
-      if (node === request.homes[0]) return undefined
-      return this.#init.tellsHistory(node) ? BRIEF : WHOLE
-    }
+    const formFor = (node: NodeId): Form | undefined => (node === request.homes[0] ? undefined : BRIEF)
     let decided: ShortRead | undefined
     let compare: ((read: ShortRead) => void) | undefined
     this.#ask(request, formFor, (read) => {

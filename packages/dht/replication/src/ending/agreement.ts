@@ -7,7 +7,6 @@
 //   3. It tells them which keys all have agreed to, and each takes the step.
 //
 // A copy that differs is left to anti-entropy and the next sweep. A home that misses the last message proposes the step itself later.
-// A node of a release before 0.9.0 is only asked for its versions, and purges its copies at its own pace.
 import {
   type Bits64,
   compareBits64,
@@ -20,12 +19,10 @@ import {
   ownQuorum,
   packBits64,
   type Ranges,
-  sameRecord,
   unpackBits64
 } from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
-import { askVersions } from '../repair/queries.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Roles } from '../replica/roles.ts'
 import { collectAll } from './collect-all.ts'
@@ -37,8 +34,6 @@ export interface AgreementInit extends BackgroundParts {
   readonly ranges: () => Ranges | undefined
   /** Whether the other homes are being asked about the copy, after a long absence of this node. */
   readonly isDoubted: (key: Key) => boolean
-  /** Whether the node's release knows the message `end`. */
-  readonly endsCopiesTogether: (node: NodeId) => boolean
 }
 
 /** One step, for keys with `n` homes. */
@@ -53,9 +48,6 @@ interface Proposal extends Ending {
   /** The other homes. */
   readonly homes: readonly NodeId[]
 }
-
-/** Questions in flight to a node of an earlier release, which queues 32 from all nodes. */
-const QUESTIONS_AT_ONCE = 8
 
 export class Agreement {
   readonly #init: AgreementInit
@@ -101,39 +93,14 @@ export class Agreement {
   #askHomes(motion: Motion, proposals: Proposal[], done: (agreed: Proposal[]) => void): void {
     const refused = new Set<Proposal>()
     const ask = ([home, asked]: [NodeId, Proposal[]], answered: () => void): void => {
-      const heard = (agrees: readonly boolean[] | undefined): void => {
+      this.#send(home, motion, asked, false, (agrees) => {
         if (agrees === undefined) motion.silent.add(home)
         for (const [at, proposal] of asked.entries()) if (agrees?.[at] !== true) refused.add(proposal)
         answered()
-      }
-      if (this.#init.endsCopiesTogether(home)) this.#send(home, motion, asked, false, heard)
-      else this.#askEarlierRelease(home, motion.n, asked, heard)
+      })
     }
     const questions = byNode(proposals, ({ homes }) => homes)
     collectAll(questions, ask, () => done(proposals.filter((proposal) => !refused.has(proposal))))
-  }
-
-  #askEarlierRelease(
-    home: NodeId,
-    n: number,
-    asked: readonly Proposal[],
-    done: (agrees: readonly boolean[] | undefined) => void
-  ): void {
-    if (asked.length === 0) return done([])
-    const first = asked.slice(0, QUESTIONS_AT_ONCE)
-    collectAll<Proposal, boolean>(
-      first,
-      ({ key, record }, answered) =>
-        askVersions(this.#init, home, { n, key }, (known) =>
-          answered(known?.isHome && (isEmptyRecord(known) || sameRecord(known, record)))
-        ),
-      (agrees) => {
-        if (agrees.length < first.length) return done(undefined)
-        this.#askEarlierRelease(home, n, asked.slice(first.length), (rest) =>
-          done(rest && [...agrees, ...rest])
-        )
-      }
-    )
   }
 
   // A node that has become a home meanwhile has not agreed. After a long lookup, this process may have been paused, and the list may be out of date.
@@ -154,12 +121,11 @@ export class Agreement {
   }
 
   #carryOut(motion: Motion, agreed: Proposal[], done: (ended: Key[]) => void): void {
-    const { endings, ranges, endsCopiesTogether } = this.#init
+    const { endings, ranges } = this.#init
     // The outsider (repair/home-ranges.ts) has no vote, but compares its copies with the homes.
     const holders = ({ key, homes }: Proposal): NodeId[] =>
       [homes, ranges()?.outsiderOf?.(motion.n, key) ?? []].flat()
-    for (const [node, told] of byNode(agreed, holders))
-      if (endsCopiesTogether(node)) this.#send(node, motion, told, true, () => {})
+    for (const [node, told] of byNode(agreed, holders)) this.#send(node, motion, told, true, () => {})
     collectAll<Proposal, Key>(
       agreed,
       (proposal, taken) => endings.take(proposal, (isTaken) => taken(isTaken ? proposal.key : undefined)),

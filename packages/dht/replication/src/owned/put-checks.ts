@@ -3,7 +3,7 @@
 //
 // Some limits hold only here: the number of guests' entries in one put, weak keys, padding, and `guestBytes`. The key's replicas (homes)
 // must not apply them, or their copies would differ for ever: which of a guest's entries exceeds its share depends on the order of arrival,
-// and earlier releases of Halley know none of these limits.
+// and stored records may exceed these limits.
 import {
   boxedFromJson,
   type Failure,

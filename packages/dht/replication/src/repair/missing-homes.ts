@@ -4,7 +4,7 @@ import { type Failure, type Millis, type NodeId, REPLICAS, showDuration, someOf,
 
 export interface MissingHomes {
   readonly count: number
-  /** The ids that are known. Releases before 0.6.0 neither store nor send any. */
+  /** The ids that are known. A stored outage may have none. */
   readonly nodes: readonly NodeId[]
   /** When the wait runs out, by the wall clock. */
   readonly until: Millis

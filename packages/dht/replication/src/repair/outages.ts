@@ -50,7 +50,7 @@ import { Waits } from './outages/waits.ts'
 export interface StoredOutages {
   readonly homes: readonly Word[]
   readonly machines: readonly (readonly [Word, string])[]
-  /** Absent before 0.6.0. */
+  /** A stored record may lack them. */
   readonly ids?: readonly (readonly [Word, NodeId])[]
   readonly views: readonly StoredView[]
 }

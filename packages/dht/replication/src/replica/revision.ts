@@ -9,7 +9,6 @@ import {
   actorOf,
   applyEdits,
   type Dot,
-  firstReleaseActorOf,
   isEmptyRecord,
   type Millis,
   merge,
@@ -27,8 +26,6 @@ export type VectorOptions = Pick<ReplicationOptions, 'vectorKeep' | 'vectorGrace
 export interface RevisionRules {
   /** The actor that issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */
   readonly actor: Actor
-  /** The database's own name. Halley's first release issues dots under it, and may open the database again after a downgrade. Default: `actor`. */
-  readonly database?: Actor | undefined
   readonly vectors: VectorOptions
   /** Whether the record's homes may be purging it (../ending/sweep.ts). A node without a copy of the key does not store such a record. */
   readonly isPurgeable: (record: ObjectRecord) => boolean
@@ -50,7 +47,7 @@ export interface Revision {
 export function revise(
   before: { readonly record: ObjectRecord; readonly epoch: number },
   change: Change,
-  { actor, database = actor, vectors, isPurgeable, now, vote }: RevisionRules,
+  { actor, vectors, isPurgeable, now, vote }: RevisionRules,
   renew: () => number
 ): Revision {
   let { record, epoch } = before
@@ -61,9 +58,8 @@ export function revise(
     return { record, merged: record, dots: [], epoch }
   }
   const replaceRecord = (next: ObjectRecord): void => {
-    const isPruned = (own: Actor): boolean =>
-      record.context[own] !== undefined && next.context[own] === undefined
-    const lostCounter = isPruned(actorOf(actor, epoch)) || isPruned(firstReleaseActorOf(database, epoch))
+    const own = actorOf(actor, epoch)
+    const lostCounter = record.context[own] !== undefined && next.context[own] === undefined
     record = next
     if (lostCounter) epoch = renew()
   }

@@ -122,7 +122,7 @@ export class Serving {
           else if (knows !== undefined && sameRecord(record, knows)) this.#answer(from, { type: 'same', id })
           else if (brief && this.#isSettled(record))
             this.#answer(from, { type: 'history', id, history: record })
-          else if (isEmptyRecord(record) && standings.isEarly(from))
+          else if (isEmptyRecord(record) && standings.isEarly())
             this.#answer(from, { type: 'record', id, record, early: true })
           else this.#answer(from, { type: 'record', id, record })
         }),
@@ -196,7 +196,7 @@ export class Serving {
 
   /** Answered by `sums`: for each region whose sum differs, the sums of its parts. */
   #compare(from: NodeId, { id, n, regions, sums }: Rpc<'compare'>): void {
-    const { trees, offered, movesInBulk } = this.#init
+    const { trees, offered } = this.#init
     if (!trees.ready) return this.#answer(from, { type: 'failed', id, failure: READING_INDEX })
     const tree = trees.tree(n)
     const theirs = unpackSums(sums)
@@ -209,7 +209,7 @@ export class Serving {
       const below = partsOf(region)
       return packSums(below.length === 0 ? [here] : below.map((part) => tree.sum(part)))
     })
-    const fetches = offered(from, n, surplus) && movesInBulk(from)
+    const fetches = offered(from, n, surplus)
     this.#answer(from, { type: 'sums', id, parts, ...(fetches && { fetches }) })
   }
 
@@ -226,7 +226,7 @@ export class Serving {
         keys: keys.map(({ key }) => key),
         digests: packBits64(keys.map(({ digest }) => digest)),
         more: more !== undefined,
-        ...(this.#init.movesInBulk(from) && { sizes })
+        sizes
       })
     })
   }

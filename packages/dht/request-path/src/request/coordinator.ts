@@ -30,7 +30,6 @@ import {
   HEDGE_DECLINED,
   isGetOrCall,
   type Key,
-  LEVELS,
   LruMap,
   type Message,
   type MessageId,
@@ -44,9 +43,6 @@ import {
   type ReadObject,
   raisedQuorum,
   TransitMap,
-  toResponseOf06,
-  toResponseOf07,
-  toResponseOf08,
   withUnknownOutcome
 } from '@halley/model'
 import type { ObjectsEffect, ObjectsOptions } from '@halley/objects'
@@ -54,7 +50,7 @@ import type { Replication, ReplicationOptions } from '@halley/replication'
 import { ADMISSION_COUNTS } from '../counts.ts'
 import type { Parts } from '../parts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
-import { declined, isLimit, isNodesOwn, TROUBLE, unmarked } from './declining.ts'
+import { declined, isLimit, isNodesOwn, TROUBLE } from './declining.ts'
 import { Locks, type LocksInit } from './locks.ts'
 import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
 import { NOTHING_STORED, Repeats } from './receipts.ts'
@@ -62,8 +58,6 @@ import { NOTHING_STORED, Repeats } from './receipts.ts'
 export interface CoordinatorInit extends Parts, PermissionLink, LocksInit {
   readonly options: AdmissionOptions & ReplicationOptions & Pick<ObjectsOptions, 'replicasAtMost'>
   readonly replication: Replication
-  /** The protocol level that the node has announced. */
-  readonly levelOf: (node: NodeId) => number | undefined
   /** Answers this node's own origin. */
   readonly answer: (client: number, response: ClientResponse) => void
 }
@@ -409,17 +403,8 @@ export class Coordinator {
   }
 
   #reply(to: NodeId, id: MessageId, response: ClientResponse): void {
-    const { isEarlier, levelOf, send } = this.#init
-    const told =
-      !response.ok && isEarlier(to) ? { ...response, failure: unmarked(response.failure).failure } : response
-    send(to, { type: 'response', id, response: readableAt(levelOf(to) ?? 0, told) })
+    this.#init.send(to, { type: 'response', id, response })
   }
-}
-
-function readableAt(level: number, response: ClientResponse): ClientResponse {
-  if (level < LEVELS.release07) return toResponseOf06(response)
-  if (level < LEVELS.release08) return toResponseOf07(response)
-  return level < LEVELS.release09 ? toResponseOf08(response) : response
 }
 
 function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {

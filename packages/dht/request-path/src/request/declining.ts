@@ -24,7 +24,7 @@ export const OUT_OF_SERVICE: ReadonlySet<string> = new Set([
 
 const LIMIT_CODES = /_(EXCEEDED|TOO_LARGE|UNSUPPORTED)$|^(CODE|DURATION|QUORUM|TIMER)_INVALID$/
 
-/** Whether the failure may be due to the settings or the release of the node. */
+/** Whether the failure may be due to the settings or the version of the node. */
 export function isLimit({ code, details }: Failure): boolean {
   // A method may throw any code, so its errors do not count. Nor does WALL_CLOCK_EXCEEDED: a late worker is not due to a setting.
   return details?.method === undefined && LIMIT_CODES.test(code) && code !== 'WALL_CLOCK_EXCEEDED'

@@ -85,12 +85,6 @@ export class Failover {
     return hasDoneNothing ? this.#declined(route, by, failure, mark ?? TROUBLE) : refuse(route, failure)
   }
 
-  /** The coordinator's release cannot read the request, so it was not sent. That counts as a decline. */
-  unsupported(route: Route, by: NodeId, failure: Failure): Decision {
-    route.refusers = [...route.refusers, by]
-    return this.#declined(route, by, failure, TROUBLE)
-  }
-
   #originFailed(route: Route, failure: Failure, mark: string | undefined): Decision {
     const { traits, replication } = this.#init
     // If the key's handlers need their coordinator, later requests go there at once.
@@ -176,8 +170,9 @@ function failureForClient(route: Route, failure: Failure): Failure {
 }
 
 /**
- * Whether a failure without a mark can count as a decline: it is the node's own, and has had no effect. Nodes of release 0.4.0 mark no failures. Only a first
- * attempt counts, because such a node may answer a retry from memory, with the failure of a handler that has called other nodes.
+ * Whether a failure without a mark, such as that of a checked get, can count as a decline: it is the node's
+ * own, and has had no effect. Only a first attempt counts, because a node may answer a retry from memory,
+ * with the failure of a handler that has called other nodes.
  */
 function isHarmless({ caller: { attempt } }: Route, failure: Failure): boolean {
   const mayHaveWritten = ['TIMEOUT', 'WRITE_QUORUM_UNMET'].includes(failure.code)

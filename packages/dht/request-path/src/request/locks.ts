@@ -7,8 +7,7 @@
 //   - A lender or a holder that does not answer a ping is passed over, like any node that is down. Then two nodes may write.
 //   - On an open network, a stranger (a borrower that is neither a replica of the key nor allowed to export) may keep others waiting only briefly.
 //
-// Locks are taken in the order of the list, so no two nodes wait for each other. A node of 0.4.0 or earlier lends none. It keeps the
-// requests with conditions, unless it is silent or coordinates nothing.
+// Locks are taken in the order of the list, so no two nodes wait for each other.
 import {
   type Deadline,
   Deadlines,
@@ -27,14 +26,11 @@ import {
 } from '@halley/model'
 import { isAmongFirst, type Replication, type ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
-import { OUT_OF_SERVICE } from './declining.ts'
 
 export interface LocksInit extends Pick<Parts, 'self' | 'isDown' | 'now' | 'send'> {
   readonly options: PeerRules &
     Pick<ReplicationOptions, 'quorum' | 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
   readonly replication: Pick<Replication, 'shared' | 'nodesOf'>
-  /** Whether the node's release has these locks. */
-  readonly lendsLocks: (node: NodeId) => boolean
 }
 
 /** Why a turn borrows a lock: its request has conditions, or another node has declined it. */
@@ -159,16 +155,9 @@ export class Locks {
 
   /** @param earlier the nodes that precede this one in the key's list */
   #borrow(held: Held, earlier: readonly NodeId[], need: Need, done: (decider?: NodeId) => void): void {
-    const { replication, options, isDown, lendsLocks, now } = this.#init
+    const { replication, options, isDown, now } = this.#init
     const lender = earlier.find((node) => !isDown(node))
     if (lender === undefined) return done()
-    const passOver = (): void => this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
-    if (!lendsLocks(lender)) {
-      if (need === 'refused') return done()
-      // The answer also reveals the release of a node that this one had not met, so `lendsLocks` is asked again.
-      const serves = (): void => (lendsLocks(lender) ? this.#borrow(held, earlier, need, done) : done(lender))
-      return this.#probe(lender, held.key, serves, passOver)
-    }
     const message = (id: MessageId): Message => {
       held.loan = { from: lender, id }
       return { type: 'lock', id, key: held.key }
@@ -181,7 +170,7 @@ export class Locks {
       },
       unanswered: () => {
         this.#giveBack(held)
-        passOver()
+        this.#borrow(held, earlier.slice(earlier.indexOf(lender) + 1), need, done)
       }
     })
     // The lender may take long to answer. If the ping times out, the lender is suspected, and that ends the wait (Rpcs.silent).
@@ -195,19 +184,6 @@ export class Locks {
     const { key, loan } = held
     delete held.loan
     if (loan !== undefined) this.#init.send(loan.from, { type: 'unlock', id: loan.id, key })
-  }
-
-  /** Asks a node that lends no lock whether it coordinates, by a get that runs no handler. */
-  #probe(node: NodeId, key: Key, serves: () => void, servesNot: () => void): void {
-    const { self, replication, options, now } = this.#init
-    const probe = { request: { op: 'get', key, alone: true, source: true }, caller: { id: self } } as const
-    const until = now() + options.replicaTimeoutMs
-    const done = (answer?: Message): void => {
-      const failure = answer?.type === 'response' && !answer.response.ok && answer.response.failure
-      if (answer === undefined || (failure && OUT_OF_SERVICE.has(failure.code))) servesNot()
-      else serves()
-    }
-    replication.shared.rpcs.query(node, until, { type: 'request', ...probe }, done, false)
   }
 
   #ping(node: NodeId, done: (isUp: boolean) => void): void {

@@ -27,11 +27,8 @@ import {
   Deadlines,
   type Failure,
   type GetRequest,
-  LEVELS,
   type Millis,
   type NodeId,
-  namesOwner,
-  OWNERS_UNSUPPORTED,
   type Quorum,
   TransitMap,
   withUnknownOutcome
@@ -45,12 +42,9 @@ import { type OriginView, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
 import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
 
-export interface OriginInit
-  extends Pick<Parts, 'self' | 'traits' | 'limits' | 'isEarlier' | 'now' | 'broken' | 'took'> {
+export interface OriginInit extends Pick<Parts, 'self' | 'traits' | 'limits' | 'now' | 'broken' | 'took'> {
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'check' | 'expire'>
-  /** The protocol level that the node has announced, if it has. */
-  readonly levelOf: (node: NodeId) => number | undefined
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
   /** The lowest quorum that other coordinators may use for this node's requests. Default: its own. */
@@ -65,7 +59,6 @@ export interface OriginInit
 type Due =
   | { readonly id: number; readonly what: 'timeout' | 'ping' | 'ping homes' }
   | { readonly id: number; readonly what: 'join'; readonly failure: Failure }
-  | { readonly id: number; readonly what: 'forward'; readonly to: NodeId }
 
 /** A coordinator gets a ping if it has not answered within this time. */
 const PING_AFTER_MS = 250
@@ -87,20 +80,6 @@ function showsOutdatedList({ code, details }: Failure, list: PreferenceList): bo
 
 function isSameList(list: PreferenceList, before: PreferenceList): boolean {
   return list.every((node, at) => node === before[at])
-}
-
-const CANNOT_PIN: Failure = {
-  code: 'CONDITIONS_UNSUPPORTED',
-  message: 'the nodes of this key run a version before 0.6.0, which cannot pin a delete; nothing was deleted'
-}
-
-/** The protocol level that a coordinator needs for the request, unless every peer can read it. */
-function levelNeeded(
-  request: ClientRequest
-): { readonly level: number; readonly failure: Failure } | undefined {
-  if (namesOwner(request)) return { level: LEVELS.release07, failure: OWNERS_UNSUPPORTED }
-  const isPinnedDelete = request.op === 'delete' && request.pin !== undefined
-  return isPinnedDelete ? { level: LEVELS.release06, failure: CANNOT_PIN } : undefined
 }
 
 export class Origin {
@@ -224,14 +203,6 @@ export class Origin {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
     const { id, request, until, check } = route
-    const needed = levelNeeded(request)
-    if (needed !== undefined) {
-      const level = this.#init.levelOf(to)
-      if (level === undefined) return this.#meet(route, to)
-      if (level < needed.level)
-        return this.#follow(route, this.#failover.unsupported(route, to, needed.failure))
-    }
-
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
       to,
@@ -240,7 +211,7 @@ export class Origin {
         type: 'request',
         id: rpc,
         request,
-        caller: this.#callerFor(route, to),
+        caller: { ...this.#callerOf(route), quorum: this.#init.demandedQuorum?.() ?? options.quorum },
         ...(knows === undefined ? {} : { knows }),
         ...(check === undefined ? {} : { via: 'checked' })
       }),
@@ -258,29 +229,6 @@ export class Origin {
     route.cancelWait()
     const due = { id, what: 'ping' } as const
     route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', due)
-  }
-
-  // A peer closes the connection if it cannot read a request. So a ping connects first, and the handshake tells the peer's level.
-  #meet(route: Route, to: NodeId): void {
-    const { replication, options, levelOf, now } = this.#init
-    route.cancelWait()
-    replication.shared.rpcs.query(to, now() + options.replicaTimeoutMs, { type: 'ping' }, (pong) => {
-      if (route.asked !== to) return
-      if (pong === undefined) return this.#tryNext(route, 'silence')
-      if (levelOf(to) !== undefined) return this.#forward(route, to)
-      // The pong has overtaken the handshake.
-      const due = { id: route.id, what: 'forward', to } as const
-      route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a handshake is late', due)
-    })
-  }
-
-  // The caller as it is sent to a peer. Newer fields are left out for a node of 0.4.0, which would pass them on to its handlers.
-  #callerFor(route: Route, to: NodeId): Caller {
-    const caller = this.#callerOf(route)
-    if (!this.#init.isEarlier(to))
-      return { ...caller, quorum: this.#init.demandedQuorum?.() ?? this.#init.options.quorum }
-    const { declined: _declined, isInDoubt: _isInDoubt, cleared: _cleared, ...known } = caller
-    return known
   }
 
   // The caller, with the retry's age updated: the coordinator needs it (receipts.ts). After a pause of this node the age is unknown, and counts as infinite.
@@ -496,8 +444,6 @@ export class Origin {
         return this.#timeOut(route)
       case 'join':
         return this.#awaitJoin(route, due.failure)
-      case 'forward':
-        return this.#forward(route, due.to)
       case 'ping':
         return this.#pingCoordinator(route)
       case 'ping homes':

@@ -93,7 +93,7 @@ function hasRoomForCount(changes: readonly Change[]): boolean {
   )
 }
 
-/** The count in the database. Releases before 0.3.0 leave it as it is. A damaged one is 0: it cannot show that the database is current. */
+/** The count in the database. A damaged one is 0: it cannot show that the database is current. */
 function witnessCount(storage: Storage): number {
   try {
     return Number(Buffer.from(storage.read('meta', Buffer.from(KEY)) ?? []).toString())

@@ -41,13 +41,9 @@ async function readThrough(file: string, signal: AbortSignal): Promise<void> {
   // The check of its pages has just read a small file.
   if (size <= WALK_BYTES || size > PRELOADED_SHARE * memoryBytes()) return
   const chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
-  const handle = await open(file, 'r')
-  try {
-    for (let position = 0; position < size && !signal.aborted; position += CHUNK_BYTES)
-      await handle.read(chunk, 0, CHUNK_BYTES, position)
-  } finally {
-    await handle.close()
-  }
+  await using handle = await open(file, 'r')
+  for (let position = 0; position < size && !signal.aborted; position += CHUNK_BYTES)
+    await handle.read(chunk, 0, CHUNK_BYTES, position)
 }
 
 /** The machine's memory, or the limit of the container. Without a limit, Node reports 0 or a huge number. */

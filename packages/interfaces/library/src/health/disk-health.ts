@@ -6,13 +6,14 @@
 //
 // Only a successful probe ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, there may be
 // no other writes at all.
-import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs'
+import { existsSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import type { Timings } from '@halley/local-client'
 import type { Millis } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
 import type { DiskView } from '../api/api.ts'
+import { setAsideFolders, setAsideWarning } from '../old-data/set-aside.ts'
 
 export interface DiskRefusal {
   /** One of CODES. */
@@ -30,13 +31,6 @@ const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
-/** Release 0.5.0 moved a node's Raft groups into such a folder when its cluster merged into an older one. */
-const SET_ASIDE = 'halley-set-aside-'
-
-function setAsideWarning(folder: string): string {
-  return `this node has rejoined an older cluster. The ordered objects and classes that it had until then are no longer served, and are kept in ${folder}. Move these folders of all nodes into one, and run "halley restore --if-absent" on it. Delete them if they are not needed`
-}
-
 /** Reports a full disk when only the reserve is left. Ordered objects stop growing then, although the storage has refused nothing yet. */
 function fullness(storage: Storage): DiskRefusal | undefined {
   const room = storage.room?.()
@@ -47,7 +41,7 @@ function fullness(storage: Storage): DiskRefusal | undefined {
 export class DiskHealth {
   readonly folder: string | undefined
   readonly #timings: Timings
-  readonly #setAside: string[] = []
+  readonly #setAside: readonly string[]
   /** Why the disk refuses writes. Undefined if it accepts them. */
   refusal: DiskRefusal | undefined
   #storage: Storage | undefined
@@ -61,9 +55,7 @@ export class DiskHealth {
   constructor(folder: string | undefined, timings: Timings) {
     this.folder = folder
     this.#timings = timings
-    if (folder === undefined) return
-    for (const name of readdirSync(folder))
-      if (name.startsWith(SET_ASIDE)) this.#setAside.push(join(folder, name))
+    this.#setAside = folder === undefined ? [] : setAsideFolders(folder)
   }
 
   /** A sentence for each folder that was set aside, until the operator removes it. */

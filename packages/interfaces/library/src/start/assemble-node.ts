@@ -222,7 +222,6 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     self: identity.id,
     // Two nodes that were started from the same backup must not mistake each other's versions for their own.
     actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
-    database: storage.actor,
     boot,
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),

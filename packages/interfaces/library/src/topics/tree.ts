@@ -5,7 +5,7 @@
 //   halley:topic/CODE/TOPIC/5      the first two digits of a path come from the peer's coordinates, so near peers share buckets
 //   halley:topic/CODE/TOPIC/507    further digits come from its private key, so nobody can fill its path in advance
 //
-// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code under these keys. Those of 0.5.0 do, so a
+// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code under these keys. A dishonest node may, so a
 // bucket with other code or with forged entries counts as full.
 import { readFileSync } from 'node:fs'
 import { type Client, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
@@ -97,7 +97,7 @@ export class Tree {
       unlessFails('PIN_MISMATCH', client.put(key, { ...code, value: entry, pin: BUCKET_PIN }))
     let result = await put(mayBeAbsent ? { code: BUCKET_CODE } : undefined)
     if (result === undefined) {
-      // A coordinator of 0.6.0 creates no bucket for a put with a pin. With `ifAbsent`, it would wait for homes that are down.
+      // The bucket is absent. A put with `ifAbsent` would wait for homes that are down.
       await client.put(key, { code: BUCKET_CODE, value: entry })
       result = await put()
     }

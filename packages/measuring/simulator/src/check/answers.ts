@@ -2,9 +2,8 @@
 // written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
-import { isCalm, LEDGER, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { isCalm, LEDGER, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum } from './homes.ts'
-import { wasPassedOnUnmarked } from './older-peers.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { hasClockJump, nameOf } from './versions.ts'
@@ -89,7 +88,7 @@ export const available: Checker = (story, plan) => {
     if (!NETWORK_ERRORS.has(code)) return []
     // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
     if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators)) return []
-    if (details?.outcome === 'unknown' && mayStayInDoubt(story, plan, call)) return []
+    if (details?.outcome === 'unknown' && mayStayInDoubt(story, call)) return []
     if (lacksQuorum(story, plan, request.key)) return []
     if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
     // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
@@ -110,16 +109,14 @@ export const available: Checker = (story, plan) => {
 }
 
 /**
- * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). The clearance may not have reached the next home.
- * Otherwise it takes two nodes that have written the ledger. One of them may have written again during the attempt, or a node may be of the previous
- * release, which clears nothing.
+ * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two nodes
+ * that have written the ledger, one of which has written again during the attempt.
  */
-function mayStayInDoubt(story: Story, plan: Plan, call: number): boolean {
+function mayStayInDoubt(story: Story, call: number): boolean {
   const { stores, authors, byCall } = story
   const attempt = byCall.get(call) as Operation
-  if (wasPassedOnUnmarked(story, plan, attempt)) return true
   const writes = stores.filter(({ key, at }) => key === LEDGER && at <= endOf(attempt))
   const dots = writes.flatMap(({ record }) => record.siblings.map(({ dot }) => nameOf(LEDGER, dot)))
   if (new Set(dots.map((dot) => authors.get(dot))).size < 2) return false
-  return plan.world.presence.forms !== undefined || writes.some(({ at }) => at > attempt.askedAt)
+  return writes.some(({ at }) => at > attempt.askedAt)
 }

@@ -7,7 +7,7 @@
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
 import { type Dot, decodeValue, type Key, type ObjectRecord, type Sibling } from '@halley/model'
-import { hasOlderPeers, type Plan } from '../plan/plan.ts'
+import type { Plan } from '../plan/plan.ts'
 import { programOf, REHEARSED, TICKING } from '../world/programs.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
@@ -39,8 +39,8 @@ export const bystanders: Checker = function* (story, plan) {
 
 /** Returns a test of whether a record knows an acknowledged request that has superseded the put with this tag. */
 function supersededTags({ operations, stores }: Story, plan: Plan) {
-  // A vector that was pruned no longer knows the put, and the messages of release 0.3.0 do not tell a tick from a write.
-  if (forgetsWithin(EVER_MS, plan) || hasOlderPeers(plan)) return () => false
+  // A vector that was pruned no longer knows the put.
+  if (forgetsWithin(EVER_MS, plan)) return () => false
   const puts = new Map<string, Dot>()
   const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context'] }[]>()
   for (const operation of operations) {

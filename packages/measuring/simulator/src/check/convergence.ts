@@ -9,7 +9,6 @@ import { COLLECTING, MERGING } from '../world/programs.ts'
 import { showRecord } from '../world/trace-text.ts'
 import { homesOf, lacksQuorum } from './homes.ts'
 import { promisedWhenHealed } from './leases.ts'
-import { wasPassedOnUnmarked } from './older-peers.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { unlessPurgeable, versionsOf } from './versions.ts'
 
@@ -105,7 +104,7 @@ export const merged: Checker = (story, plan) => {
  * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have hardly any budget, this is required only
  *   after a successful final read.
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
- *   was used before the members of a ring knew each other, or for which a second home has taken a declined put (older-peers.ts).
+ *   was used before the members of a ring knew each other.
  */
 export const single: Checker = function* (story, plan) {
   for (const { key } of plan.keys.filter((key) => mustEndWithOneVersion(key, story, plan)))
@@ -122,8 +121,7 @@ function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, pla
   if (program === 'cart' || program === 'ledger')
     return !isScarce(plan) || operations.some((one) => one.phase === 'last look' && successOf(one))
   if (!COLLECTING.has(program) || !isCalm(plan)) return false
-  if (operations.some(({ askedAt }) => askedAt < story.formedAt)) return false
-  return !operations.some((one) => one.request.op === 'put' && wasPassedOnUnmarked(story, plan, one))
+  return operations.every(({ askedAt }) => askedAt >= story.formedAt)
 }
 
 /** The number of different values. Two coordinators may have carried out the same put, which counts once. */

@@ -5,7 +5,6 @@
 // 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
 // 3. Replaced code answers no get that knows of the deploy.
 import { type Dot, decodeValue, type Key, type Sibling } from '@halley/model'
-import { hasOlderPeers } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
 import {
   type Diary,
@@ -23,8 +22,8 @@ import { knows, mayResurrect, nameOf } from './versions.ts'
 const check = 'parts'
 
 export const parts: Checker = function* (story, plan) {
-  // The messages of an older release do not say which side has changed a part, and a version that comes back looks like a concurrent change.
-  if (hasOlderPeers(plan) || mayResurrect(plan)) return
+  // A version that comes back looks like a concurrent change.
+  if (mayResurrect(plan)) return
   for (const { key, program } of plan.keys) {
     if (program !== DIARY) continue
     const stores = story.stores.filter((store) => store.key === key)

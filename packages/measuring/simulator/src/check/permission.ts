@@ -21,8 +21,8 @@ type Holders = Map<ClientRequest, NodeId>
 const check = 'permission'
 
 export const permission: Checker = (story, plan) => {
-  // Requests are compared by identity, which is lost when messages are encoded. Messages to older peers always are.
-  if (plan.world.bytes || Object.keys(plan.world.presence.forms ?? {}).length > 0) return []
+  // Requests are compared by identity, which is lost when messages are encoded.
+  if (plan.world.bytes) return []
   const holders: Holders = new Map()
   return [...secondPermissions(story, holders), ...deletesWithoutPermission(story, holders)]
 }

@@ -154,7 +154,7 @@ export function authorsIn(events: readonly TraceEvent[]): Map<string, NodeId> {
 /** Each version that a node stores, or sends in a write. */
 function* writtenVersions(events: readonly TraceEvent[]) {
   for (const event of events) {
-    const message = event.type === 'sent' ? (event.original ?? event.message) : undefined
+    const message = event.type === 'sent' ? event.message : undefined
     const written = message?.type === 'write' ? message : undefined
     const { key = '', record } = event.type === 'stored' ? event : (written ?? {})
     for (const version of record?.siblings ?? []) yield { node: event.node, key, version }
@@ -162,8 +162,8 @@ function* writtenVersions(events: readonly TraceEvent[]) {
 }
 
 /**
- * The names of the versions that nodes have derived. The disks alone do not tell: a replica of 0.3.0 stores a version without its lineage, and
- * at the others it may yield before it is stored.
+ * The names of the versions that nodes have derived. The disks alone do not tell: a version may yield
+ * before it is stored.
  */
 export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
   const derived = new Set<string>()

@@ -48,7 +48,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     faults
   }
   const drawn = vary(prng, basic, ['odd keys', 'hangs'])
-  let plan = hasSignups ? withSignups(drawn) : vary(prng, drawn, ['older peers'])
+  let plan = hasSignups ? withSignups(drawn) : drawn
   const alwaysWritable = prng.chance(0.15) ? plan.keys[1]?.key : undefined
   if (hasLeague) plan = { ...plan, keys: [...plan.keys, { key: LEAGUE_KEY, program: CLASS }] }
   if (hasCrowd) plan = withCrowd(prng.fork('crowd'), plan, spanMs)
@@ -103,7 +103,7 @@ function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
   return { ...plan, keys: [...plan.keys, { key, program: CLASS }], clients: [...plan.clients, ...crowd] }
 }
 
-/** Uses three groups, so that rivals for a name are in different ones. There are no older peers, because no call can take a unique key beside them. */
+/** Uses three groups, so that rivals for a name are in different ones. */
 function withSignups({ world, keys, ...plan }: Plan): Plan {
   const node = { ...world.node, orderedGroups: 3 }
   return { ...plan, world: { ...world, node }, keys: [...keys, { key: SIGNUPS_KEY, program: CLASS }] }

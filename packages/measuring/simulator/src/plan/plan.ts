@@ -216,11 +216,6 @@ export function lacksRoom({ world: { node } }: Plan): boolean {
   return Math.min(node.ownerStorageBytes, node.storageBytes) < 1_000_000
 }
 
-/** Whether some nodes announce an older release. */
-export function hasOlderPeers({ world }: Plan): boolean {
-  return Object.keys(world.presence.forms ?? {}).length > 0
-}
-
 /** The (N, R, W) of a key. */
 export function quorumOf(plan: Plan, key: Key): Quorum {
   return plan.keys.find((known) => known.key === key)?.quorum ?? plan.world.node.quorum

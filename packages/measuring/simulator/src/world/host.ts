@@ -196,7 +196,6 @@ export class Host {
       Order,
       self: id,
       actor,
-      database,
       boot: drawn,
       secret: `${id} ${drawn}`,
       epoch: this.disk.epoch,

@@ -62,13 +62,7 @@ export type EventBody =
       readonly response: ClientResponse
     }
   // the network; `node` is the sender of a `sent`, and the receiver of the others
-  | {
-      readonly type: 'sent'
-      readonly to: NodeId
-      readonly message: Message
-      /** The message as the node made it, if an old format may have lost some of its fields. */
-      readonly original?: Message
-    }
+  | { readonly type: 'sent'; readonly to: NodeId; readonly message: Message }
   | { readonly type: 'received'; readonly from: NodeId; readonly message: Message }
   | { readonly type: 'dropped'; readonly from: NodeId; readonly message: Message; readonly why: string }
   | { readonly type: 'connected'; readonly peer: NodeId }

@@ -33,7 +33,6 @@ import {
   encodeMessage,
   type GetRequest,
   type Key,
-  LEVELS,
   type Message,
   type Millis,
   type NodeId,
@@ -512,12 +511,10 @@ export class World {
       return this.presence.undeliverable(from, to)
     }
     this.presence.sending(from, to)
-    const { forms } = this.#options.presence
-    const isLegacy = Math.min(forms?.[from] ?? LEVELS.fields, forms?.[to] ?? LEVELS.fields) < LEVELS.fields
-    if (!this.#options.bytes && !isLegacy) return this.links.send(from, to, message)
-    const bytes = encodeMessage(message, isLegacy)
+    if (!this.#options.bytes) return this.links.send(from, to, message)
+    const bytes = encodeMessage(message)
     try {
-      this.links.send(from, to, decodeMessage(bytes), isLegacy ? message : undefined)
+      this.links.send(from, to, decodeMessage(bytes))
     } catch (error) {
       // A receiver drops a message that it cannot decode.
       this.trace.add(to, { type: 'dropped', from, message, why: `${MALFORMED}${(error as Error).message}` })

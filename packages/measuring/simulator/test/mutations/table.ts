@@ -796,7 +796,6 @@ const TIMERS: readonly Mutation[] = [
   }
 ]
 
-/** The first five are what release 0.6.0 does. */
 export const BYSTANDERS: readonly Mutation[] = [
   {
     what: 'takes an idle tick for a write',

@@ -1,8 +1,8 @@
 // The key layout of the Raft groups' data on disk, and the formats of its small records. The group set is all groups of the cluster.
 //
 //   F                     the group set: its id, and the number of groups
-//   A                     reserved: release 0.5.0 may have left a record here
-//   E                     a spare copy of F, without which no group can be read. Releases before 0.6.0 ignore it
+//   A                     reserved: a data folder may have an unused record here
+//   E                     a spare copy of F, without which no group can be read
 //   P                     this node's pledge to a candidate for creating the groups
 //   G group s             this node's id as a member of the group, and the group's epoch, which rises with each forced recovery
 //   G group v             Raft's current term, and the vote in it
@@ -66,11 +66,8 @@ export function unlessDamaged<T>(read: () => T): T | undefined {
 
 /** How one kind of value is stored. `decode` throws Damaged. */
 export interface Format<T> {
-  /**
-   * The bytes may share a buffer with others, so whatever keeps them for long has to copy them.
-   * @param isLegacy whether release 0.3.0 has to read the bytes
-   */
-  encode(value: T, isLegacy?: boolean): Uint8Array
+  /** The bytes may share a buffer with others, so whatever keeps them for long has to copy them. */
+  encode(value: T): Uint8Array
   decode(bytes: Uint8Array | undefined): T
 }
 
@@ -98,8 +95,8 @@ export function stored<Declared extends Codec<unknown>>(
   }
   return {
     ...codec,
-    encode(value, isLegacy) {
-      codec.write(writer.begin(isLegacy), value)
+    encode(value) {
+      codec.write(writer.begin(), value)
       return writer.transient()
     },
     decode,
@@ -114,7 +111,7 @@ export const GROUP = whole(0, MAX_GROUPS - 1)
 
 /**
  * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups' storage counters, and searches less often for a missing
- * leader. Also, releases before 0.3.0 cannot open a folder with more groups.
+ * leader.
  */
 export const FEW_GROUPS = 64
 
@@ -123,7 +120,7 @@ export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) })
 
 export type GroupSet = TypeOf<typeof GROUP_SET>
 
-/** The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for nothing: 0.5.0 may have removed its groups. */
+/** The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for nothing: its groups may be gone. */
 export function storedGroupSet(disk: { read(key: string): Uint8Array | undefined }): Uint8Array | undefined {
   const record = disk.read(GROUP_SET_KEY)
   return isLocalDamage(record) ? (disk.read(SPARE_GROUP_SET_KEY) ?? record) : record

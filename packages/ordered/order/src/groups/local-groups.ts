@@ -27,7 +27,7 @@ import {
 import { withoutMembers } from '../disk/members.ts'
 import type { GroupMessageBody, GroupMessageOf, GroupStatus } from '../group-messages.ts'
 import { UsageBounds } from '../objects/usage-bounds.ts'
-import { ENTRY_LIMITS } from '../raft/entry-size.ts'
+import { resignedSoleVoter } from '../old-data/sole-voter.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, type MemberId, NO_MEMBERS, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
 import { type Checkpoint, HIGHEST_ADOPTED } from '../raft/messages.ts'
@@ -401,20 +401,11 @@ export class LocalGroups {
     damaged(index, log?.unreadable)
   }
 
-  /**
-   * Undoes a mistake of release 0.3.0, whose member took an oversized entry of its own for damage, and gave up its membership. If that member was
-   * the only voter, no other can have continued the group, so it becomes a member again.
-   */
   #reinstate(index: number, epoch: number, log: Log | undefined): MemberId | undefined {
-    if (log === undefined || log.isCutShort) return undefined
-    const [member, ...others] = allVoters(log.configuration.members)
-    if (member === undefined || others.length > 0 || nodeOf(member) !== this.#init.self) return undefined
-    for (let at = log.base.index + 1; at <= log.last.index; at++) {
-      if (log.entry(at).changes.length <= ENTRY_LIMITS.changes) continue
+    const member = resignedSoleVoter(log, this.#init.self)
+    if (member !== undefined)
       this.journal.write([[groupKeys(index).member, MEMBER.encode({ epoch, member })]])
-      return member
-    }
-    return undefined
+    return member
   }
 
   #readLog(index: number): Log | undefined {

@@ -5,13 +5,13 @@
 //   member ◄── dismiss ─── leader     otherwise, once another node has taken its place
 //
 // The leader decides (reconfiguration.ts), because two members that stop together would each count on the other.
-import { HANDOVER_AT_MOST_MS, LEVELS, type Millis, type NodeId } from '@halley/model'
+import { HANDOVER_AT_MOST_MS, type Millis, type NodeId } from '@halley/model'
 import type { Send } from '../group-messages.ts'
 import { isMajority, isVoter, nodeOf } from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import type { LocalGroups } from './local-groups.ts'
 
-export interface StoppingInit extends Pick<NodeParts, 'self' | 'options' | 'placement' | 'now'> {
+export interface StoppingInit extends Pick<NodeParts, 'options' | 'placement' | 'now'> {
   readonly groups: () => LocalGroups | undefined
   readonly send: Send
   /** The node may stop. `left` groups still need it, if the time has run out. */
@@ -63,13 +63,7 @@ export class Stopping {
 
   /** Tells a leader that this node is stopping. That also declines an invitation. */
   tell(leader: NodeId | undefined, group: number, epoch = 0): void {
-    if (leader !== undefined && this.#canExcuse(leader))
-      this.#init.send(leader, { type: 'stopping', group, epoch })
-  }
-
-  #canExcuse(leader: NodeId): boolean {
-    const { self, placement } = this.#init
-    return leader === self || placement.versions.reads(leader, LEVELS.release06)
+    if (leader !== undefined) this.#init.send(leader, { type: 'stopping', group, epoch })
   }
 
   /** Whether the group may lose its majority with this node, and waiting can prevent that. */
@@ -83,8 +77,7 @@ export class Stopping {
     const voters = (members.outgoing ?? members.voters).map(nodeOf)
     const isSpare = (node: NodeId): boolean => !voters.includes(node) && !placement.isDown?.(node)
     if (this.#listOf(group)?.some(isSpare) === false) return false
-    const leader = this.#leaderOf(group)
-    if (leader !== undefined) return this.#canExcuse(leader)
+    if (this.#leaderOf(group) !== undefined) return true
     // A voter waits for an election as long as a request would. A former member waits briefly for its dismissal, which a witness does not get.
     return (
       groups.leaderlessMs(group) < (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)

@@ -2,7 +2,7 @@
 // The node that runs a query learns from it whether some instance has fields that the query's code does not know, or a value of the wrong type.
 //
 // The log entry that changes an instance also changes the counts. Instances that are older than the census are counted by the scan that
-// builds the index (group-indexes.ts). A leader of release 0.3.0 keeps an index without its census, so the census begins again after one.
+// builds the index (group-indexes.ts). A stored index may be ahead of its census, which then begins again.
 
 import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
 import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'

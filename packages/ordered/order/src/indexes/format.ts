@@ -152,7 +152,7 @@ const INDEX_QUESTION = merged(
 export type AnyIndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
   /** Also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
   readonly types?: KeyTypes | undefined
-  /** The parts of a page's span that are wanted, in its direction. While a member runs 0.3.0, the answer has the whole span. */
+  /** The parts of a page's span that are wanted, in its direction. The previous release may leave them out. */
   readonly spans?: readonly Span[] | undefined
 }
 
@@ -182,9 +182,9 @@ export const INDEX_REQUEST = merged(
   flagged({
     /** For a count: the position after which the first group continues. */
     resume: optional(BOUND),
-    /** The types of the question. Release 0.3.0 cannot read them. */
+    /** The types of the question. */
     types: optional(list(orUndefined(oneOf(INDEX_TYPES)), INDEX_LIMITS.keyFields)),
-    /** The spans of the question, which release 0.3.0 cannot read either. */
+    /** The spans of the question. */
     spans: optional(list(struct({ after: BOUND, before: BOUND }), INDEX_LIMITS.listed)),
     question: INDEX_QUESTION
   })

@@ -4,7 +4,7 @@
 //   the catalog asks for it ──► building ──all instances are read──► ready
 //                                  └──────────► dropped ◄──────────────┘    then swept
 //
-// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after a downgrade below 0.3.0, a recovery, or
+// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after changes that bypassed it, a recovery, or
 // damage. If the catalog still has it, it is then built again.
 //
 // Each build of an index has a slot, whose name is the prefix of its keys (format.ts). Its stored head has the definition, the state, the revision of a
@@ -84,7 +84,7 @@ export interface Slot {
   head: Head
   totals: IndexTotals
   readonly indexer: Indexer
-  /** Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless release 0.3.0 has led the group since. */
+  /** Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless the stored index was ahead. */
   readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
@@ -471,7 +471,7 @@ export class GroupIndexes {
 
 /**
  * Whether no leader after this term has changed the state. A leader that maintains indexes first writes its term into their heads. So any change in
- * a later term than the head's comes from a release before 0.3.0, which has left the index out of date.
+ * a later term than the head's has bypassed the index, and left it out of date.
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)

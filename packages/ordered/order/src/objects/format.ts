@@ -30,7 +30,6 @@ import {
   type Sibling,
   sha256,
   textKey,
-  toResponseOf06,
   WireError,
   writeCode,
   writeResponse,
@@ -138,11 +137,7 @@ export function hashedName(name: string): string {
   return Buffer.from(sha256(name), 'hex').toString('latin1', 0, 16)
 }
 
-/** Members of 0.6.0 read receipts too, so the answer to a retry lacks what they do not know. */
-const RESPONSE: Codec<ClientResponse> = {
-  write: (to, response) => writeResponse(to, toResponseOf06(response)),
-  read: readResponse
-}
+const RESPONSE: Codec<ClientResponse> = { write: writeResponse, read: readResponse }
 
 export const ANSWER = stored(
   struct({

@@ -101,7 +101,7 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
  */
 export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
   if (cut === undefined && disks.every((disk) => disk.read(GROUP_SET_KEY) === undefined)) return undefined
-  const found = { revision: 0, isRaised: false, at: 0, missing: [] as number[], lagging: [] as number[] }
+  const found = { revision: 0, at: 0, missing: [] as number[], lagging: [] as number[] }
   const { views, actor } = groupsOn(disks, cut)
   for (const group of views.keys()) {
     const best = longestLog(disks, group)
@@ -118,11 +118,10 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
     // Revisions derive from the position: the log's index plus an offset, which is 0 unless an import has raised it (revisions.ts).
     const position = new Positions(view, epoch, log.last.index).of(log.last.index)
-    found.isRaised ||= position > log.last.index
     found.revision = Math.max(found.revision, revisionAt(position, false))
     found.at = Math.max(found.at, CLOCKS.tryDecode(view.read(KEYS.clocks))?.time ?? 0)
   }
-  return { ...found, cluster: actor, groups: views.length }
+  return { ...found, cluster: actor }
 }
 
 /** Stands in for a damaged record of received messages. It says that any message may have run already. */

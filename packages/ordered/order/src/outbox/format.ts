@@ -26,8 +26,6 @@ import {
   type Send,
   type SendError,
   TaggedFields,
-  toLegacyError,
-  toLegacySendId,
   WireError
 } from '@halley/model'
 import { GROUP, stored } from '../disk/layout.ts'
@@ -176,11 +174,11 @@ export const SEND_ID = text(64)
 /** The bytes are the id. If there are tagged fields, they come first, after a 0 with which no id begins. */
 export const NAME = stored<Codec<SendName>>({
   write(to, name) {
-    if (NAME_FIELDS.areWritten(to, name)) {
+    if (NAME_FIELDS.hasAny(name)) {
       to.byte(0)
       NAME_FIELDS.write(to, name)
     }
-    to.text(to.isLegacy ? toLegacySendId(name) : name.id)
+    to.text(name.id)
   },
   read(from) {
     const fields = { id: SEND_ID.read(from, 'id') }
@@ -212,7 +210,7 @@ const [HAS_ERROR, HAS_SENT, HAS_FIELDS] = [1, 1, 2]
 /** the fixed fields · flags (error, fields) · error · fields */
 export const ENVELOPE = stored<Codec<Envelope>>({
   write(to, envelope) {
-    const hasFields = ENVELOPE_FIELDS.areWritten(to, envelope)
+    const hasFields = ENVELOPE_FIELDS.hasAny(envelope)
     FIXED_ENVELOPE.write(to, envelope)
     to.byte((envelope.error ? HAS_ERROR : 0) | (hasFields ? HAS_FIELDS : 0))
     if (envelope.error) ERROR.write(to, envelope.error)
@@ -237,8 +235,8 @@ const FIXED_ANSWER = struct({
 export const ANSWER = stored<Codec<Answer>>({
   write(to, answer) {
     const { status, value, error, hasSent } = answer
-    const hasFields = ANSWER_FIELDS.areWritten(to, answer)
-    FIXED_ANSWER.write(to, { status, value, error: to.isLegacy ? toLegacyError(answer) : error })
+    const hasFields = ANSWER_FIELDS.hasAny(answer)
+    FIXED_ANSWER.write(to, { status, value, error })
     to.byte((hasSent ? HAS_SENT : 0) | (hasFields ? HAS_FIELDS : 0))
     if (hasFields) ANSWER_FIELDS.write(to, answer)
   },

@@ -135,8 +135,8 @@ export class Inbox {
   }
 
   /**
-   * Looks for the answer in a record of release 0.3.0. That release kept only one byte of a group's number, so two groups could share a record. Such
-   * a record answers the messages that were in flight during the update, but says nothing about any other.
+   * Looks for the answer in a stored record whose key has only one byte of the group's number. Two groups may
+   * share such a record, so it answers the messages that it lists, but says nothing about any other.
    */
   #sharedAnswer(
     { key, group }: Batch,

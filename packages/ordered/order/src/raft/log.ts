@@ -143,7 +143,7 @@ export class Log {
     return this.#item(index)?.entry ?? ENTRY.decode(this.#journal.disk.read(this.#entryKey(index)))
   }
 
-  /** Whether the entry is beyond what members of 0.3.0 can read. Leaders of that release have written such entries. */
+  /** Whether the entry is beyond ENTRY_LIMITS, as one of a sole voter or in a stored log may be. */
   isOversized(index: number, { changes }: Entry): boolean {
     return !isWithin({ changes: changes.length, bytes: this.bytesBetween(index - 1, index) }, ENTRY_LIMITS)
   }

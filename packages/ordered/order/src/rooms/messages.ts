@@ -63,7 +63,7 @@ export const CURSOR = struct({ stream: STREAM, page: whole() })
 
 export type Cursor = TypeOf<typeof CURSOR>
 
-/** The reasons that a gateway may give. `refused` is `expired` without a grace period, and needs protocol level 37. */
+/** The reasons that a gateway may give. `refused` is `expired` without a grace period. */
 const GATEWAY_REASON = oneOf<LeaveReason | 'refused'>(['left', 'lost', 'expired', 'refused'])
 
 export const ANNOUNCEMENT = struct({

@@ -11,7 +11,6 @@ import {
   WireError,
   Writer
 } from '@halley/model'
-import { toLegacyRaftMessage } from '../disk/downgrade.ts'
 import { GROUP, GROUP_SET, type GroupSet } from '../disk/layout.ts'
 import { GROUP_MESSAGES, type GroupMessage } from '../group-messages.ts'
 import { COUNTER } from '../raft/entries.ts'
@@ -26,39 +25,22 @@ export interface Packet {
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
 const PACKET_BYTES = 16 * 1024
 
-/**
- * The flags of a packet. `UNCONVERTED`: its entries or snapshots may have tagged fields. A node that has just been downgraded to 0.3.0 would
- * store those without reading them. The flag makes it drop the packet, and the leader sends the data again once it knows the node's level.
- */
+/** The flags of a packet. The previous release sets `UNCONVERTED` on entries and snapshots. It is ignored. */
 const [HAS_GROUP_SET, UNCONVERTED] = [1, 2]
 
 const writer = new Writer()
 
-/**
- * flags (group set, unconverted) · group set · messages up to the end, each: type (1 byte) · group · epoch · its fields
- * @param isLegacy whether the receiver runs release 0.3.0
- */
-export function encodePackets({ groupSet, messages: given }: Packet, isLegacy = false): Uint8Array[] {
-  const messages = isLegacy ? given.map(toLegacyMessage) : given
-  const flags = (groupSet ? HAS_GROUP_SET : 0) | (!isLegacy && messages.some(carriesValues) ? UNCONVERTED : 0)
+/** flags · group set · messages up to the end, each: type (1 byte) · group · epoch · its fields */
+export function encodePackets({ groupSet, messages }: Packet): Uint8Array[] {
   const packets: Uint8Array[] = []
   for (let at = 0; at < messages.length;) {
-    writer.begin(isLegacy).byte(flags)
+    writer.begin().byte(groupSet ? HAS_GROUP_SET : 0)
     if (groupSet) GROUP_SET.write(writer, groupSet)
     do writeGroupMessage(writer, messages[at++] as GroupMessage)
     while (at < messages.length && writer.length < PACKET_BYTES)
     packets.push(writer.shared())
   }
   return packets
-}
-
-function toLegacyMessage(message: GroupMessage): GroupMessage {
-  return message.type === 'raft' ? { ...message, rpc: toLegacyRaftMessage(message.rpc) } : message
-}
-
-function carriesValues(message: GroupMessage): boolean {
-  if (message.type !== 'raft') return false
-  return message.rpc.type === 'snapshot' || (message.rpc.type === 'append' && message.rpc.entries.length > 0)
 }
 
 /** Undefined if the bytes are malformed. */

@@ -15,9 +15,9 @@ import {
 } from '@halley/model'
 import {
   CLUSTER_NAME_CHARACTERS,
-  FIRST_RELEASE_CLUSTER_ID,
   isClusterName,
   MAX_SECRETS,
+  NO_CLUSTER_ID,
   type StoredCluster
 } from '@halley/network'
 import { type Storage, StorageError } from '@halley/storage'
@@ -85,8 +85,8 @@ export async function clusterOptions(init: ClusterInit) {
     if (last.id !== undefined && next.id !== last.id) {
       const wasEmpty = isEmpty()
       init.feed({ type: 'cluster.rejoined', wasEmpty })
-      // A cluster of the first release merely gets an id, and stays the same.
-      if (wasEmpty && last.id !== FIRST_RELEASE_CLUSTER_ID)
+      // A cluster without an id merely gets one, and stays the same.
+      if (wasEmpty && last.id !== NO_CLUSTER_ID)
         abandoning ??= abandonGroups(init).finally(() => (abandoning = undefined))
     }
     last = next
@@ -95,7 +95,7 @@ export async function clusterOptions(init: ClusterInit) {
     if (abandoning !== undefined) await abandoning
     if (!(await tryWrite(storage, [noteChange(NOTE, JSON.stringify(last))]))) init.onUnwritten()
   }
-  // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of Halley's first release.
+  // Stored before the address book gets its first entry: from then on, a folder without this note has NO_CLUSTER_ID.
   await keep(kept)
   return {
     kept,
@@ -188,11 +188,9 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
   if (maker === self) await writeNote(storage, NOTE, JSON.stringify(kept))
 }
 
-/** A folder of Halley's first release has addresses of other nodes, but no cluster id. */
-function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
-  return isOfFirstRelease
-    ? { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true }
-    : { former: [], isShared: false }
+/** A data folder may have addresses of other nodes, but no cluster id. */
+function unknownCluster(knowsOthers: boolean): StoredCluster {
+  return knowsOthers ? { id: NO_CLUSTER_ID, former: [], isShared: true } : { former: [], isShared: false }
 }
 
 /** @throws HalleyError CLUSTER_INVALID */

@@ -52,7 +52,7 @@ export function ringStart(
   return { type: 'membership.started', start: { profile, seeds, rejoin, ...defined({ membership: stored }) } }
 }
 
-/** This node's former port, taken from its own address in the ring. Earlier releases of Halley stored it nowhere else. */
+/** This node's former port, taken from its own address in the ring. A folder may have it nowhere else. */
 export function portsInRing(self: string, stored: Membership | undefined): number[] {
   const addresses = stored?.members.find(({ id }) => id === self)?.addresses ?? []
   return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))

@@ -4,7 +4,8 @@
 import { bytesByOwner, indexKey, indexValue, keyFromBytes, readIndexEntry, withoutState } from '@halley/model'
 import type { Change, Storage } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
-import { isDamage, readCopy } from './disk.ts'
+import { readCopy } from './disk.ts'
+import { isDamage } from './notes.ts'
 import { diskSources } from './sources.ts'
 
 /** Changes in one write. */

@@ -9,7 +9,6 @@ import {
   EMPTY_RECORD,
   encodeRecord,
   type Failure,
-  hasMergeMetadata,
   type IndexMark,
   indexKey,
   indexValue,
@@ -23,11 +22,11 @@ import {
   timerEntryKey
 } from '@halley/model'
 import { type Change, type Storage, StorageError } from '@halley/storage'
+import { indexedBytes } from '../../old-data/indexed-bytes.ts'
 import { type Copy, recentCopies } from '../caches/recent-copies.ts'
 import { loadDebts } from './debts.ts'
-import { diskForm } from './disk-form.ts'
 import { list, markOf, noteN } from './disk-index.ts'
-import { noteChange, readNote, tryWrite, writeNote } from './notes.ts'
+import { isDamage, noteChange, readNote, tryWrite, writeNote } from './notes.ts'
 import { perStorage } from './per-storage.ts'
 import { diskSources } from './sources.ts'
 
@@ -48,7 +47,7 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
     const stored = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
     const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
     const record = diskSources(storage).resolve(stored.record, fresh)
-    const held = record.siblings.some(hasMergeMetadata) ? indexedBytes(storage, key) : undefined
+    const held = indexedBytes(storage, key, record)
     const copy = { ...stored, record, local, ...defined({ held }) }
     // Fresh reads are background work, which must not evict the copies that requests use.
     if (!fresh) recent.set(key, copy, bytesOf(copy))
@@ -56,17 +55,6 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
   } catch (error) {
     recent.take(key)
     return { type: 'storage.unloaded', key, failure: failureOf(error), ...damageOf(storage, key, error) }
-  }
-}
-
-/** Releases up to 0.8.0 counted merge metadata. The copy's next write must give back as many bytes as its index entry has added. */
-function indexedBytes(storage: Storage, key: Key): Copy['held'] {
-  try {
-    return markOf(storage, key)?.held
-  } catch (error) {
-    // The record is intact, and its next write replaces the damaged entry.
-    if (isDamage(error)) return undefined
-    throw error
   }
 }
 
@@ -88,10 +76,6 @@ const MISSING: Failure = {
 }
 
 /** Whether the error says that a copy can never be read again: its checksum is wrong, or its bytes are not a record. */
-export function isDamage(error: unknown): boolean {
-  return error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
-}
-
 // `mark` is from the copy's index entry.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
   if (!isDamage(error)) return {}
@@ -139,12 +123,12 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   const { key, index, forgotten } = change
   // Undefined if the change does not replace the record: a record is only written together with its index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
-  if (record === undefined) return storage.write(changesOf(change, false))
+  if (record === undefined) return storage.write(changesOf(change))
   // If the cached copy has no code, the disk need not be read to learn which sources it uses.
   const usedBefore = () =>
     before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key)
   return diskSources(storage).write(key, record, usedBefore, (stored) =>
-    changesOf(stored === record ? change : { ...change, record: stored }, diskForm(storage).isLegacy)
+    changesOf(stored === record ? change : { ...change, record: stored })
   )
 }
 
@@ -162,7 +146,7 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   }
 }
 
-function changesOf(change: Store, isLegacy: boolean): Change[] {
+function changesOf(change: Store): Change[] {
   // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
   const { key, record, local, hints, unhints, index, unindex, schedule, unschedule, forgotten, epoch } =
     change
@@ -176,7 +160,7 @@ function changesOf(change: Store, isLegacy: boolean): Change[] {
   if (schedule !== undefined)
     changes.push({ space: 'timer', key: timerEntryKey({ due: schedule, key }), value: NOTHING })
   if (record !== undefined && index !== undefined)
-    changes.push({ space: 'record', key: name, value: writeCopy(record, index, isLegacy) })
+    changes.push({ space: 'record', key: name, value: writeCopy(record, index) })
   if (forgotten === true) changes.push({ space: 'record', key: name, value: null })
   if (local !== undefined || forgotten === true)
     changes.push({ space: 'local', key: name, value: local ?? null })
@@ -201,7 +185,7 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
   const fullRecord: UptimeRecord | null = JSON.parse(readNote(storage, FULL_UPTIME) ?? 'null')
-  // The two records differ if an earlier version has run since, which writes only the first entry.
+  // A stored JSON entry may be older than the first one.
   return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
 }
 
@@ -223,7 +207,7 @@ export async function forgetOutages(storage: Storage): Promise<void> {
 
 const UPTIME = 'attendance'
 
-/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
+/** The whole uptime record as JSON. */
 const FULL_UPTIME = 'absence'
 
 /** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
@@ -232,12 +216,8 @@ export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, FULL_UPTIME
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
 
-export function writeCopy(
-  record: ObjectRecord,
-  { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>,
-  isLegacy: boolean
-): Uint8Array {
-  const body = encodeRecord(record, isLegacy)
+export function writeCopy(record: ObjectRecord, { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>): Uint8Array {
+  const body = encodeRecord(record)
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length)
   bytes[0] = n
   bytes.writeUInt32BE(epoch, 1)

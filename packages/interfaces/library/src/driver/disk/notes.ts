@@ -1,5 +1,5 @@
 // Reads and writes notes: small entries in the database about the node itself, such as its address book. Each has a name in the table `meta`.
-import { keyBytes, keyFromBytes } from '@halley/model'
+import { keyBytes, keyFromBytes, ModelError } from '@halley/model'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 
 /** The change that stores a note, or with null removes it. */
@@ -64,4 +64,8 @@ export function readJsonNote<T>(storage: Storage, name: string, ifDamaged?: T): 
     if (!(error instanceof StorageError) && !(error instanceof SyntaxError)) throw error
     return ifDamaged
   }
+}
+
+export function isDamage(error: unknown): boolean {
+  return error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
 }

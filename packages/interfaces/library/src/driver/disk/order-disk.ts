@@ -1,17 +1,9 @@
 // The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys are stored under a prefix in the
-// database's `meta` space. Earlier releases of Halley leave unknown keys there alone, so a node can be rolled back and upgraded again without
-// losing its memberships of groups.
-import {
-  type Effect,
-  type Input,
-  type OrderChange,
-  type OrderDisk,
-  toLegacyChange,
-  withoutMembers
-} from '@halley/cores'
+// database's `meta` space.
+import { type Effect, type Input, type OrderChange, type OrderDisk, withoutMembers } from '@halley/cores'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
-import { diskForm } from './disk-form.ts'
+import { writeMarked } from './fields-mark.ts'
 
 const PREFIX = 'order/'
 
@@ -55,10 +47,7 @@ export function orderDisk(storage: Storage): OrderDisk {
 
 /** Answers `order.write`. */
 export function writeOrder(storage: Storage, { changes }: Effect & { type: 'order.write' }): Promise<Input> {
-  const form = diskForm(storage)
-  return form
-    .write((form.isLegacy ? changes.map(toLegacyChange) : changes).map(changeOf))
-    .then(written, unwritten)
+  return writeMarked(storage, changes.map(changeOf)).then(written, unwritten)
 }
 
 function written(): Input {
@@ -88,14 +77,6 @@ export async function dropMembers(storage: Storage): Promise<number> {
   const changes = withoutMembers(orderDisk(storage))
   await storage.write(changes.map(changeOf))
   return changes.length
-}
-
-/** The changes that put the data of all groups into the forms that 0.3.0 reads. */
-export function* orderDowngrades(storage: Storage): Generator<Change> {
-  for (const pair of orderDisk(storage).scan({ after: '', before: '\xff' })) {
-    const change = toLegacyChange(pair)
-    if (change !== pair) yield changeOf(change)
-  }
 }
 
 /** The log's line for a group whose data is damaged or unreadable, or for a peer whose groups were created separately from this node's. */

@@ -24,7 +24,7 @@ import {
   withSources
 } from '@halley/model'
 import { type Change, SHARED_CODE_MARK, type Storage, StorageError } from '@halley/storage'
-import { diskForm } from './disk-form.ts'
+import { writeMarked } from './fields-mark.ts'
 import { ifReadable, noteChange } from './notes.ts'
 import { perStorage } from './per-storage.ts'
 
@@ -86,7 +86,7 @@ class DiskSources implements StoredSources {
     // A copy whose source is damaged counts as a new use, so that its repair stores the source again.
     const added = after.filter((hash) => !before.includes(hash) || this.read(hash) === undefined)
     const ended = before.filter((hash) => !after.includes(hash))
-    if (added.length + ended.length === 0) return diskForm(this.#storage).write(batch(stored))
+    if (added.length + ended.length === 0) return writeMarked(this.#storage, batch(stored))
 
     const changes = [...batch(stored)]
     if (!this.#hasSharedCode) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
@@ -98,8 +98,7 @@ class DiskSources implements StoredSources {
     }
     for (const hash of ended)
       changes.push(noteChange(USE + hash + key, null), noteChange(CHECK + hash, NOTHING))
-    return diskForm(this.#storage)
-      .write(changes)
+    return writeMarked(this.#storage, changes)
       .then(() => {
         this.#hasSharedCode = true
       })
@@ -113,16 +112,6 @@ class DiskSources implements StoredSources {
   async checkAll(): Promise<void> {
     if (!this.#hasSharedCode) return
     for (const name of this.#names(CHECK)) await this.#freeIfUnused(name.slice(CHECK.length))
-  }
-
-  /** Removes all entries. No copy may name a source any more. */
-  async clear(): Promise<void> {
-    for (const prefix of [USE, CHECK, SOURCE])
-      for (let names: string[] | undefined; names?.length !== 0;) {
-        names = this.#names(prefix, 1_000)
-        await this.#storage.write(names.map((name) => noteChange(name, null)))
-      }
-    await this.#storage.write([{ space: 'meta', key: SHARED_CODE_MARK, value: null }])
   }
 
   /** Frees the source if it has no use. A batch in flight that adds one calls this again when it ends. */

@@ -1,10 +1,10 @@
 // Stores which release of Halley each member of the cluster runs (packages/dht/membership/src/peers/versions.ts). A restarted node then knows
-// which formats the members that are down can read. Earlier releases of Halley never read this entry.
+// which formats the members that are down can read.
 
 import type { StoredVersions } from '@halley/cores'
 import { formatPeerVersion, parsePeerVersion } from '@halley/model'
 import type { Storage } from '@halley/storage'
-import { ifReadable, type NoteWriter, noteWriter, readNote, writeNote } from './notes.ts'
+import { ifReadable, type NoteWriter, noteWriter, readNote } from './notes.ts'
 
 const NOTE = 'versions'
 
@@ -28,11 +28,6 @@ export class VersionsFile {
   async update(versions: StoredVersions): Promise<void> {
     if (this.lacks(versions) && (await this.#write(textOf(versions)))) this.#written = versions
   }
-}
-
-/** Before a downgrade. The earlier release of Halley would not update the versions, so they would be wrong after the next upgrade. */
-export function forgetVersions(storage: Storage): Promise<void> {
-  return writeNote(storage, NOTE, null)
 }
 
 /** A line for each member: its id, a space, and the version as the member announced it. */

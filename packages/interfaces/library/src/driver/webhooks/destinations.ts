@@ -120,7 +120,7 @@ export function settingsOf(
 
 /**
  * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one that it may use. Webhooks to those paths
- * fail, whereas release 0.3.0 delivered them.
+ * fail.
  */
 export function closedPaths(all: Destinations, sender: string): string[] {
   const { destinations: users } = settingsOf(all)

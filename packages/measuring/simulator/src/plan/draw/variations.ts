@@ -1,13 +1,12 @@
 // The variations that some simulation plans (../plan.ts) get when all else is drawn, such as NAT or clients that retry. Each has its own random
 // stream, so it leaves the rest of the plan as it was.
-import { KEY_BYTES, type Key, OLDEST_PEER, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
+import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
 import { DIARY_QUORUM } from '../../world/diary.ts'
 import { DIARY, FIXED_DIARY } from '../../world/programs.ts'
 import {
   type ClientPlan,
   type ClientStep,
   type FaultStep,
-  hasOlderPeers,
   hasSmallQuotas,
   isCalm,
   isScarce,
@@ -29,7 +28,6 @@ const VARIATIONS = {
   'odd keys': { share: 0.1, add: withOddKeys },
   retries: { share: 0.4, add: withRetries },
   users: { share: 0.3, add: withUsers },
-  'older peers': { share: 0.3, add: withOlderPeers },
   'shared code': { share: 0.5, add: withSharedCode },
   'synchronous loads': { share: 0.4, add: withSynchronousLoads },
   bystanders: { share: 0.2, add: withBystanders },
@@ -208,16 +206,6 @@ function withUsers(prng: Prng, plan: Plan): Plan {
   return { ...plan, clients: plan.clients.map((client) => (prng.chance(0.5) ? signing(client) : client)) }
 }
 
-/**
- * Some nodes announce the protocol level of Halley's previous release, so that the others send them only the formats ("forms") of that level. They
- * still run the current code; `npm run upgrade` tests the previous release itself.
- */
-function withOlderPeers(prng: Prng, plan: Plan): Plan {
-  const { nodes, world } = plan
-  const older = nodes.filter(() => prng.chance(0.5)).map((node) => [node, OLDEST_PEER.forms])
-  return { ...plan, world: { ...world, presence: { ...world.presence, forms: Object.fromEntries(older) } } }
-}
-
 /** Adds objects that tick, merge or refuse beside their clients, and perhaps a watcher (check/bystanders.ts). */
 function withBystanders(prng: Prng, plan: Plan): Plan {
   const { nodes, world } = plan
@@ -248,7 +236,7 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
     .filter((step) => step.do === 'partition')
     .find(({ atMs, forMs }) => atMs >= 2_000 && forMs >= 2_000)
   // The merges and upgrades of a diary must not fail for lack of a budget.
-  if (partition === undefined || isScarce(plan) || hasOlderPeers(plan)) return plan
+  if (partition === undefined || isScarce(plan)) return plan
   const { atMs, forMs, from } = partition
   const founders = plan.nodes.slice(0, plan.founders)
   const sides = [...Map.groupBy(founders, (node) => from.includes(node)).values()]

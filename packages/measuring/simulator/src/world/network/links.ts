@@ -84,8 +84,8 @@ export class Links {
     return Math.max(0, ...[...this.#links.values()].flatMap((to) => [...to.values()].map(({ last }) => last)))
   }
 
-  send(from: NodeId, to: NodeId, message: Message, original?: Message): void {
-    this.#init.trace.add(from, { type: 'sent', to, message, ...(original && { original }) })
+  send(from: NodeId, to: NodeId, message: Message): void {
+    this.#init.trace.add(from, { type: 'sent', to, message })
     const { duplication } = this.options
     const loss = this.#lossy.size === 0 ? this.options.loss : this.#lossOf(from, to)
     if (this.isCut(from, to)) return this.#drop(from, to, message, 'cut')

@@ -21,8 +21,6 @@ export interface PresenceOptions {
   readonly forgetAfterMs: Millis
   /** The nodes that a node connects to: all, or only those in its routing table, which is for large worlds. Default: all. */
   readonly reach?: 'all' | 'near'
-  /** Nodes that announce an earlier release of Halley, with the protocol level of each. */
-  readonly forms?: Readonly<Record<NodeId, number>>
 }
 
 /** How long nodes count as connected while their relay is replaced, as in packages/dht/network/src/peers/presence.ts. */
@@ -67,7 +65,7 @@ export class Presence {
   /** In a world in which all nodes connect, nobody needs datagrams. */
   takesDatagrams(id: NodeId): boolean {
     const { options, links } = this.#init
-    return options.reach === 'near' && options.forms?.[id] === undefined && !links.nat.isBehind(id)
+    return options.reach === 'near' && !links.nat.isBehind(id)
   }
 
   sighted(node: NodeId, peer: NodeId): void {
@@ -204,7 +202,7 @@ export class Presence {
   }
 
   #tell(node: NodeId, peer: NodeId, what: 'connected' | 'lost'): void {
-    const { options, hosts, overlay, votes, trace } = this.#init
+    const { hosts, overlay, votes, trace } = this.#init
     const host = hosts.get(node)
     if (host?.isUp !== true) return
     if (what === 'connected') overlay.meet(node, peer)
@@ -212,10 +210,7 @@ export class Presence {
     votes.changed(node, peer, what === 'connected')
     host.take({ type: 'placement.changed', lost: what === 'lost' })
     if (what === 'lost') return host.take({ type: 'peer.lost', peer, isDisconnected: true })
-    // An older node runs the current code too. It sees no level above its own, or it would use mechanisms that its release lacks.
-    const levels = [node, peer].map((id) => options.forms?.[id] ?? OWN_VERSION.forms)
-    const version = { ...OWN_VERSION, forms: Math.min(...levels) }
-    host.take({ type: 'peer.connected', peer, version })
+    host.take({ type: 'peer.connected', peer, version: OWN_VERSION })
     if (overlay.isVisitor(peer)) host.take({ type: 'placement.role', node: peer, stores: false })
   }
 

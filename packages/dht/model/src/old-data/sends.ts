@@ -6,18 +6,6 @@ import { type MissingBody, SEND_BYTES, type SendError } from '../mail.ts'
 
 const TOLD = '+'
 
-/** Leaves room for the mark within the 64 characters of an id. */
-const TOLD_ID_CHARACTERS = 63
-
-interface Name {
-  readonly id: string
-  readonly wasTold?: true | undefined
-}
-
-export function toLegacySendId({ id, wasTold }: Name): string {
-  return wasTold ? id.slice(0, TOLD_ID_CHARACTERS) + TOLD : id
-}
-
 export function fromLegacySendId(id: string): { readonly id: string; readonly wasTold?: true } {
   return id.endsWith(TOLD) ? { id: id.replace(/\++$/, ''), wasTold: true } : { id }
 }

@@ -39,7 +39,7 @@ export function exportedHandlers(code: Code): readonly string[] {
   return withMarks(code, code.removed ? textOf(code.removed) : '')
 }
 
-/** The id under which a Raft group stores the code. A leader of 0.3.0 computes it from the old form, and has to get the same. */
+/** The id under which a Raft group stores the code. It covers the old form, because stored ids do. */
 export function idOfCode(code: Code): string {
   const { isDeployed: _, removed: __, ...rest } = code
   const laterFields = CODE_FIELDS.toHex(rest) ?? ''

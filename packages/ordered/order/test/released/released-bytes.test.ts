@@ -1,11 +1,11 @@
-// The declarations of messages and records must keep the bytes of release 0.3.0, which is still a peer and has written folders. Each line
+// The declarations of messages and records must keep the bytes of release 0.3.0, which has written folders. Each line
 // of released-bytes.jsonl has a value, and the bytes that the hand-written code of that release made of it.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { ENTRY, type Format, GROUP_SET, LOG_START, MEMBER, PLEDGE, VOTE } from '../src/disk/layout.ts'
-import type { GroupMessage } from '../src/group-messages.ts'
-import { HEAD, INDEX_TOTALS } from '../src/indexes/format.ts'
+import { ENTRY, type Format, GROUP_SET, LOG_START, MEMBER, PLEDGE, VOTE } from '../../src/disk/layout.ts'
+import type { GroupMessage } from '../../src/group-messages.ts'
+import { HEAD, INDEX_TOTALS } from '../../src/indexes/format.ts'
 import {
   ANSWER,
   BYTES,
@@ -16,7 +16,7 @@ import {
   RECEIPT,
   RECEIPT_BYTES,
   TOTALS
-} from '../src/objects/format.ts'
+} from '../../src/objects/format.ts'
 import {
   CONTENT,
   DEAD_BODY,
@@ -26,9 +26,9 @@ import {
   RECEIVED,
   ANSWER as SEND_ANSWER,
   SERIAL
-} from '../src/outbox/format.ts'
-import { PREFIXES, QUESTIONS } from '../src/questions.ts'
-import { decodePacket, encodePackets } from '../src/wire/group-messages.ts'
+} from '../../src/outbox/format.ts'
+import { PREFIXES, QUESTIONS } from '../../src/questions.ts'
+import { decodePacket, encodePackets } from '../../src/wire/group-messages.ts'
 
 const RECORDS: Record<string, Record<string, Format<unknown>>> = {
   disk: { ENTRY, GROUP_SET, LOG_START, MEMBER, PLEDGE, VOTE },
@@ -39,9 +39,12 @@ const RECORDS: Record<string, Record<string, Format<unknown>>> = {
 
 const MESSAGE: Format<GroupMessage | undefined> = {
   encode: (message) =>
-    encodePackets({ groupSet: undefined, messages: [message as GroupMessage] }, true)[0] as Uint8Array,
+    encodePackets({ groupSet: undefined, messages: [message as GroupMessage] })[0] as Uint8Array,
   decode: (bytes) => decodePacket(bytes as Uint8Array)?.messages[0]
 }
+
+/** The samples with old forms, which are now written with tagged fields. */
+const CHANGED = /^$/
 
 const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
@@ -64,11 +67,12 @@ const samples = readFileSync(new URL('released-bytes.jsonl', import.meta.url), '
     return { name, bytes: Buffer.from(hex, 'hex'), value, format }
   })
 
-test('the bytes of 0.3.0 are read as the same values, and written as the same bytes', () => {
+test('the bytes of 0.3.0 are read as the same values, which are written again without a loss', () => {
   for (const { name, bytes, value, format } of samples) {
     const read = format.decode(bytes)
     assert.deepEqual(plain(read), value, name)
-    assert.equal(toHex(format.encode(read, true)), toHex(bytes), name)
+    assert.deepEqual(plain(format.decode(format.encode(read))), value, name)
+    if (!CHANGED.test(name)) assert.equal(toHex(format.encode(read)), toHex(bytes), name)
   }
 })
 

@@ -1,5 +1,6 @@
-// Conditional requests as releases up to 0.3.0 send them: as the value of a put, with a pin that no object's code has. Version 0.1.0, which
-// knew no conditions, therefore wrote nothing. The value is:
+// Conditional requests as releases up to 0.3.0 sent them: as the value of a put, with a pin that no object's
+// code has. The hashes in stored receipts cover this form, and 0.9.0 still sends it to a peer whose level it
+// does not know yet. The value is:
 //
 //   operation (1 byte) · conditions · the parts of this operation, or the record to restore
 import type { ClientRequest, DeleteRequest, PutRequest } from '../request.ts'
@@ -16,6 +17,7 @@ import {
 import { Reader, WireError } from '../wire/reader.ts'
 import { readRecord, writeRecord } from '../wire/record.ts'
 import { Writer } from '../wire/writer.ts'
+import { toLegacyRecord } from './record.ts'
 
 /** "if" in ASCII, repeated. */
 const CONDITIONAL_PIN = '6966'.repeat(16)
@@ -40,9 +42,9 @@ export function toLegacyRequest(request: ClientRequest): ClientRequest {
   if (!('conditions' in request) || request.conditions === undefined) return request
   const { restored, over, keeps } = request.op === 'put' ? request : {}
   const op = restored !== undefined ? 'restore' : keeps !== undefined ? 'keep' : (over ?? request.op)
-  writer.begin(true).byte(OPERATIONS.indexOf(op))
+  writer.begin().byte(OPERATIONS.indexOf(op))
   writeConditions(writer, request.conditions)
-  if (restored !== undefined) writeRecord(writer, restored)
+  if (restored !== undefined) writeRecord(writer, toLegacyRecord(restored))
   else if (request.op === 'put') writePut(writer, request)
   else writeDelete(writer, request)
   return { op: 'put', key: request.key, value: writer.copied(), pin: CONDITIONAL_PIN }

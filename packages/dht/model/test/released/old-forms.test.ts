@@ -1,21 +1,21 @@
-// The old forms: what release 0.3.0 writes and reads. The bytes in this file are from that release.
+// The old forms, which release 0.3.0 has stored and hashed. The bytes in this file are from that release.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { digestOfRequest } from '../src/attempt.ts'
-import { sha256 } from '../src/key.ts'
-import { exportedHandlers, fromLegacyCode, idOfCode, toLegacyHandlers } from '../src/legacy/code.ts'
-import { mayHave } from '../src/legacy/removed-filter.ts'
-import { fromLegacyTimers, toLegacyTimers } from '../src/legacy/timers.ts'
-import { HANDLERS } from '../src/limits.ts'
-import type { Message } from '../src/message.ts'
-import type { Code } from '../src/record/code.ts'
-import { contentDigest, digestOf } from '../src/record/digests.ts'
-import type { ObjectRecord, Sibling } from '../src/record/record.ts'
-import type { Timer } from '../src/record/timer.ts'
-import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
-import { MESSAGES } from './messages.ts'
-import { record } from './words.ts'
+import { digestOfRequest } from '../../src/attempt.ts'
+import { sha256 } from '../../src/key.ts'
+import { HANDLERS } from '../../src/limits.ts'
+import type { Message } from '../../src/message.ts'
+import { exportedHandlers, fromLegacyCode, idOfCode, toLegacyHandlers } from '../../src/old-data/code.ts'
+import { toLegacyRecord } from '../../src/old-data/record.ts'
+import { mayHave } from '../../src/old-data/removed-filter.ts'
+import { fromLegacyTimers, toLegacyTimers } from '../../src/old-data/timers.ts'
+import type { Code } from '../../src/record/code.ts'
+import { contentDigest, digestOf } from '../../src/record/digests.ts'
+import type { ObjectRecord, Sibling } from '../../src/record/record.ts'
+import type { Timer } from '../../src/record/timer.ts'
+import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../../src/wire/codec.ts'
+import { record } from '../words.ts'
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
@@ -55,18 +55,17 @@ test('a record has the bytes of 0.3.0 in the old form, and means the same in bot
     '01aaaaaaaaaaaaaaaa0100010003aaaaaaaaaaaaaaaa0100000000000000000002617800017303056f6e4765741e28686164' +
     '292b253233636f756e743d6772254333254236254333253946650a286465706c6f79656429030209003136333637346266a8' +
     'c6808080801000030101610500e0d40303047469636b0700e80701'
-  assert.equal(hex(encodeRecord(MARKED, true)), old)
+  assert.equal(hex(encodeRecord(toLegacyRecord(MARKED))), old)
   assert.deepEqual(decodeRecord(Buffer.from(old, 'hex')), MARKED)
   assert.deepEqual(decodeRecord(encodeRecord(MARKED)), MARKED)
   assert.doesNotMatch(Buffer.from(encodeRecord(MARKED)).toString(), /\(had\)|\(deployed\)/)
 })
 
-test('so has a request', () => {
+test('a request in the old form is read, as 0.9.0 sends it to a peer whose level it does not know', () => {
   const old =
     '010101016b440505040401016966696669666966696669666966696669666966696669666966696669666966a00141000003' +
     '616e6e012d35653535313031352d31313131313131313131313131313131313131313131313131313131313131312d322d31' +
     '00a880e983b1de16'
-  assert.equal(hex(encodeMessage(REQUEST, true)), old)
   assert.deepEqual(decodeMessage(Buffer.from(old, 'hex')), REQUEST)
   assert.doesNotMatch(Buffer.from(encodeMessage(REQUEST)).toString(), /ifif/)
 })
@@ -86,17 +85,13 @@ test('what groups store as hashes is the same as in 0.3.0', () => {
   )
 })
 
-test('every message keeps all but its unknown fields in the old form', () => {
-  for (const [what, message] of MESSAGES)
-    if (!what.includes('later release'))
-      assert.deepEqual(decodeMessage(encodeMessage(message, true)), message, what)
-})
-
-test('a record that was just received or sent with tagged fields is converted for 0.3.0', () => {
-  const old = hex(encodeMessage({ type: 'write', id: 1, key: 'k', record: MARKED }, true))
-  const received = decodeMessage(encodeMessage({ type: 'write', id: 1, key: 'k', record: MARKED }))
-  assert.equal(hex(encodeMessage(received, true)), old)
-  assert.notEqual(hex(encodeMessage(received)), old)
+test('the hash of a request to restore a record covers its old form', () => {
+  const restored = recordWith({ ...MARKED.siblings[0], createdAt: 5 })
+  const request = { op: 'put', key: 'k', restored, conditions: {} } as const
+  assert.equal(
+    digestOfRequest(request, ATTEMPT),
+    '46710f3f3aa4c2b603b2d84dde0f8e54cbe94e0aa984b2e65264741efa16cf74'
+  )
 })
 
 const time = fc.integer({ min: 1_700_000_000_000, max: 1_900_000_000_000 })
@@ -120,14 +115,14 @@ test('a retry survives however many timers there are, at most five minutes early
         })
       )
       const exact = recordWith({ timers })
-      const old = decodeRecord(encodeRecord(exact, true))
+      const old = decodeRecord(encodeRecord(toLegacyRecord(exact)))
       for (const [at, { name, due, scheduled }] of timers.entries()) {
         const read = old.siblings[0]?.timers?.[at] as Timer
         assert.deepEqual([read.name, read.scheduled], [name, scheduled])
         assert.ok(read.due <= due && due - read.due <= (timers.length > 8 ? 300_000 : 0))
       }
       assert.deepEqual([digestOf('k', old), contentDigest(old)], [digestOf('k', exact), contentDigest(exact)])
-      assert.equal(hex(encodeRecord(old, true)), hex(encodeRecord(exact, true)))
+      assert.equal(hex(encodeRecord(toLegacyRecord(old))), hex(encodeRecord(toLegacyRecord(exact))))
     }),
     { seed: 3 }
   )
@@ -147,7 +142,7 @@ const names = fc.uniqueArray(fc.string({ unit: 'binary', minLength: 1, maxLength
   size: 'max'
 })
 
-test('0.3.0 gets every removed field, by its name or in the filter, and computes the same id', async () => {
+test('the old form has every removed field, by its name or in the filter, and the same id', async () => {
   await fc.assert(
     fc.property(names, (drawn) => {
       const fields = drawn.map((name, at) => ({ name, hadValue: at % 3 === 0 }))

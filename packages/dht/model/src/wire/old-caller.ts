@@ -1,0 +1,21 @@
+// The form of a request's caller that the previous release sends to a peer whose level it does not know yet.
+// A login is an empty proof followed by the login, and the retry of a numbered request (../sessions.ts) has
+// 10^14 ms added to its elapsed time.
+import { PROOF_CHARACTERS } from '../limits.ts'
+import { LOGIN, type Login } from '../login.ts'
+import { parseNumbered } from '../sessions.ts'
+import type { Millis } from '../time.ts'
+import type { Reader } from './reader.ts'
+
+export function readProofOrLegacyLogin(from: Reader): { readonly proof: string } | { readonly login: Login } {
+  const proof = from.text('the proof', PROOF_CHARACTERS)
+  return proof === '' ? { login: LOGIN.read(from, 'the login') } : { proof }
+}
+
+const RETRY_MS = 1e14
+
+/** @param id of the request */
+export function fromLegacyElapsed(id: string, elapsedMs: Millis): Millis {
+  const isRaised = elapsedMs > RETRY_MS && elapsedMs < 2 * RETRY_MS && parseNumbered(id)
+  return isRaised ? elapsedMs - RETRY_MS : elapsedMs
+}
