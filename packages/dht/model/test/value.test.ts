@@ -4,7 +4,6 @@ import { describe, it } from 'node:test'
 import { encode } from 'cborg'
 import * as fc from 'fast-check'
 import { PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../src/limits.ts'
-import { toJson, toPlainJson } from '../src/values/json.ts'
 import { decodeBoxed, decodeValue, encodeValue } from '../src/values/value.ts'
 import { values } from './arbitraries.ts'
 
