@@ -1,5 +1,6 @@
-// `npm run fuzz:tables`: damages data files, and gives them to all users of the reader of cells and dates: churn traces, matrices of round
-// trips, and `halley call --each`. Each has to return valid values, or an error that names the file. A seed repeats a run exactly.
+// `npm run fuzz:tables`: damages data files, and gives them to all users of the reader of tables: churn traces,
+// matrices of round trips, and `halley call --each`. Each has to return valid values, or an error that names
+// the file. A seed repeats a run exactly.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -15,8 +16,8 @@ import { readRecords } from '../../packages/tools/cli/src/load/records.ts'
 const SAMPLES = [
   'node,start,end,state,seconds,start_known\na,2024-03-13T12:00:00.5Z,2024-03-13T13:15+01:00,lost,900,false\na,2024-03-14,,open,1.5,false',
   'sep=;\r\nNode;Start;End;Seconds;Note\r\na;13/03/24 1:00 PM;14-Mar-2024;"1,234.5";"two\n""lines"" of it"\r\n',
-  '# in minutes\na 0 1,5\nb 0:01:30 inf',
-  'Round trips (ms)\n\ta\tb\na\t0\t40,5\nb\t1.200\t0\nTotal\t1.200\t40,5',
+  '# in seconds\na 0 1,5\nb 2min inf',
+  'Round trips (ms)\n\ta\tb\na\t0\t40,5\nb\t1.200\t0\n',
   'from,to,rtt\n"Bonn, DE",b,40.5 ms\nb,c,95'
 ]
 const PIECES = [...'019,;|:-+./ \t\r\n"\'#(e\0\u2028\ufeff９', '', '', '""', 'Mar', 'PM', 'e999', '__proto__']

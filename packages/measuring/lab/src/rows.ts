@@ -2,7 +2,7 @@
 // overlay model, whole simulated nodes and real processes), so results/ can process them alike.
 
 import type { Settings } from './experiment/settings.ts'
-import type { DataSummary } from './overlay/data-log.ts'
+import type { DataSummary } from './overlay/data-file.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
 export interface LookupRow {

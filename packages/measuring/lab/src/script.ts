@@ -6,10 +6,10 @@ import { Queue } from '@halley/simulator/queue'
 import { createDemand, type Demand } from './demand.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { type Churn, createChurn, createDraw, type Draw } from './overlay/churn.ts'
-import type { DataLog } from './overlay/data-log.ts'
+import type { DataLog } from './overlay/data-file.ts'
 import { createLatency, type Latency } from './overlay/latency.ts'
+import type { Session } from './overlay/trace.ts'
 import { sessionsFor } from './overlay/trace-fit.ts'
-import type { Session } from './overlay/trace-sessions.ts'
 
 /** Times are milliseconds since the start of the run. */
 export type ScriptStep = { readonly at: number } & (

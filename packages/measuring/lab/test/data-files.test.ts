@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { runExperiment } from '../src/library.ts'
-import type { DataLog } from '../src/overlay/data-log.ts'
+import type { DataLog } from '../src/overlay/data-file.ts'
 import { readMatrix } from '../src/overlay/matrix.ts'
 import { readTrace } from '../src/overlay/trace.ts'
 
@@ -39,26 +39,15 @@ test('round trips: the line counts hosts and pairs, and over a tenth of unmeasur
   })
   assert.deepEqual(read(PAIRS.slice(1)), { line: line(9), warnings: '' })
   assert.match(read(PAIRS.slice(2)).warnings, /data\.csv has round trips for only 8 of 10 pairs/)
-  const matrix = read(['Round trips (s)', '0,1,NA', '1,0,2', 'NA,2,0'])
+  const matrix = read(['Round trips', '0,1 s,NA', '1 s,0,2 s', 'NA,2 s,0'])
   assert.equal(matrix.line, 'a matrix with 3 hosts, round trips for 2 of 3 pairs, mean 1500 ms')
   assert.match(matrix.warnings, /only 2 of 3 pairs/)
 })
 
-test('round trips: a row with a spreadsheet error for a host is skipped with a warning, and makes no host', (t) => {
+test('round trips: a failed formula in place of a host is refused, in any language', (t) => {
   const read = told(t, readMatrix)
-  for (const row of [
-    '#REF!,a,900',
-    'a,#REF!,900',
-    '"#REF!",a,900',
-    '#N/A,a,900',
-    '#BEZUG!,a,900',
-    'a,#BEZUG!,900',
-    'a,#NV,900'
-  ]) {
-    const { line, warnings } = read(['from,to,rtt', row, ...PAIRS])
-    assert.match(line, /5 hosts, .* 10 of 10 pairs, mean 40 ms, 1 row skipped$/, row)
-    assert.match(warnings, /data\.csv, rows .* skipped .*\(1, the first in line 2\)/, row)
-  }
+  for (const row of ['#REF!,a,900', '"#REF!",a,900', '#N/A,a,900', '#BEZUG!,a,900', 'a,#NV,900'])
+    assert.throws(() => read(['from,to,rtt', row, ...PAIRS]), /data\.csv:2: .* is a failed formula/, row)
 })
 
 test('round trips: the name of a host may begin with #', (t) => {
@@ -69,45 +58,32 @@ test('round trips: the name of a host may begin with #', (t) => {
   })
 })
 
-test('round trips: the warning names the first row with an error, and a short comment is no row', (t) => {
-  const read = told(t, readMatrix)
-  const { line, warnings } = read(['from,to,rtt', 'a,#REF!,9', '# since,2024', '#REF!,a,9', ...PAIRS])
-  assert.match(line, /2 rows skipped$/)
-  assert.match(warnings, /\(2, the first in line 2\)\.$/)
-})
-
 test('a trace: the line counts sessions, nodes and skipped rows, and many sessions of no length are a warning', (t) => {
   const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
   const sessions = Array.from({ length: 9 }, (_, at) => `n${at % 3},${at},${at + 1}`)
   const rows = ['node,start (min),end (min)', ...sessions, 'x,1,1']
-  const reading = 'a node in column 1, its start in column 2 (in minutes), its end in column 3 (in minutes)'
+  const reading = 'the columns 1, 2 and 3'
   assert.deepEqual(read(rows), {
-    line: `9 sessions of 3 nodes in 9 min, 1 row skipped; read as ${reading}`,
+    line: `9 sessions of 3 nodes in 9 min, 1 row skipped; read from ${reading}`,
     warnings: ''
   })
-  const { line, warnings } = read([...rows, 'y,2,2', '#REF!,1,2'])
-  assert.match(line, /3 rows skipped/)
-  assert.match(read(['note,node,start,end', 'x,a,0,1', 'x,b,0,2', '# x,c,0,3']).line, / 1 row skipped/)
+  const { line, warnings } = read([...rows, 'y,2,2'])
+  assert.match(line, /2 rows skipped/)
   assert.match(warnings, /2 of the 11 sessions are skipped/)
-  assert.match(read([...rows, '#N/A,1,2']).warnings, /rows that begin with a spreadsheet error are skipped/)
 })
 
-test('a trace: the line counts the sessions without an end, and an end of #N/A is a warning', (t) => {
+test('a trace: the line counts the sessions without an end', (t) => {
   const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
   const rows = ['node,start,end', 'a,0,60', 'b,0,']
   assert.match(read(rows).line, /^2 sessions of 2 nodes in 60 s, 1 without an end;/)
   assert.equal(read(rows).warnings, '')
-  assert.match(
-    read([...rows, 'c,0,#N/A']).warnings,
-    /1 of the 3 sessions never end because their end is #N\/A/
-  )
 })
 
 test('a matrix that has lost a row is refused with the name of that host', (t) => {
   const read = told(t, readMatrix)
   const rows = [',a,b,c,d', 'a,0,1,2,3', 'b,1,0,4,5', 'c,2,4,0,6']
-  for (const last of ['', '#d,3,5,6,0', '#REF!,3,5,6,0', 'd,3,5,6'])
-    assert.throws(() => read([...rows, last]), /the column 'd' has no complete row/, last)
+  for (const last of ['', '#d,3,5,6,0', '#REF!,3,5,6,0'])
+    assert.throws(() => read([...rows, last]), /and none for 'd'/, last)
 })
 
 test('the report of both simulators has one line for each file, whatever the number of runs', async (t) => {

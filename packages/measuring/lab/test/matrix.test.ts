@@ -27,9 +27,7 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'pairs with a header and an empty row': `from,to,rtt\n${PAIRS},,\n`,
     'pairs with the index of pandas': ',from,to,rtt\n0,a,b,40.5\n1,a,c,1200.0\n2,b,c,95.0\n',
     'pairs with more columns, in seconds': 'RTT (s),date,src,dst\n0.0405,x,a,b\n1.2,x,a,c\n0.095,x,b,c\n',
-    'a unit in the title': 'Round trips (s),,\n0,0.0405,1.2\n0.0405,0,0.095\n1.2,0.095,0\n',
     'a unit in the corner': 'rtt (s),a,b,c\na,0,0.0405,1.2\nb,0.0405,0,0.095\nc,1.2,0.095,0\n',
-    'a unit in a comment': '# RTT in µs\na,b,40500\na,c,1200000\nb,c,95000\n',
     'a unit in camel case': 'src,dst,rttSeconds\na,b,0.0405\na,c,1.2\nb,c,0.095\n',
     'a title that names no unit': `Ping of host(s) in US cities every 5 seconds\n${MATRIX}`,
     'pairs that were measured twice': `${PAIRS}b,c,90\nb,c,100\nb,c,NaN\n`,
@@ -41,10 +39,10 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'names that are numbers': ',701,13,8\n701,0,40.5,1200\n13,40.5,0,95\n8,1200,95,0\n',
     'names above': `a,b,c\n${MATRIX}`,
     'names beside': 'a,0,40.5,1200\nb,40.5,0,95\nc,1200,95,0\n',
-    'the numbers of pandas': ',0,1,2\n0,,40.5,1200\n1,40.5,,95\n2,1200,95,\n',
-    'the numbers of pandas above': `0,1,2\n${MATRIX}`,
+    'the numbers of pandas': ',0,1,2\n0,0,40.5,1200\n1,40.5,0,95\n2,1200,95,0\n',
     'a table of R': '"a" "b" "c"\n"a" NA 40.5 1200\n"b" 40.5 NA 95\n"c" 1200 95 NA\n',
-    'an empty diagonal': ',40.5,1200\n40.5,,95\n1200,95,\n',
+    'other names for the hosts of pairs': `here,there,rtt_ms\n${PAIRS}`,
+    'half a matrix with names': ',a,b,c\na,,,\nb,40.5,,\nc,1200,95,\n',
     'half a matrix': '0,,\n40.5,0,\n1200,95,0\n',
     'semicolons and decimal commas': 'sep=;\n0;40,5;1.200\n40,5;0;95\n1.200;95;0\n',
     'spaces and decimal commas': '0 40,5 1200\n40,5 0 95\n1200 95 0\n',
@@ -55,21 +53,30 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     assert.deepEqual(read(content), [40.5, 40.5, 1200, 40.5, 40.5, 95, 1200, 95, 95], name)
 })
 
+test('a symmetric table of three rows is a matrix, whatever its diagonal', (t) => {
+  const read = reader(t)
+  assert.deepEqual(read('1,40,90\n40,1,70\n90,70,1'), [1, 40, 90, 40, 1, 70, 90, 70, 1])
+})
+
 test('a file that can be read in two ways, or in none, is refused with the cause', (t) => {
   const read = reader(t)
   const refused = [
-    ['0;1,200\n1,200;0\n', /:1: '1,200' may have a decimal comma or a thousands separator/],
-    ['0;40,5\n40.5;0\n', /:1: '40,5' has a decimal comma, and line 2: '40.5' a decimal point/],
+    ['0;1,200\n1,200;0\n', /:1: '1,200' in column 2 may have decimals or a thousands separator/],
+    ['0;40,5\n40.5;0\n', /:2: '40.5' .* a decimal point, but its column has a decimal comma/],
     [',,,,\n1,,,,\n2,3,,,\n4,5,6,,\n7,8,9,10,\n', /half a matrix/],
-    [`${PAIRS}d,,1335.5\n`, /:4: 'd {2}1335.5' is not two hosts/],
-    [`${PAIRS}c,d,slow\n`, /:4: 'slow' is not a time/],
-    ['from,to,rtt min,rtt max\na,b,1,2\n', /which of the columns/],
-    ['host,a,b,c\na,0,1,2\nb,1,0,2\nd,1,2,0\n', /the same hosts in its rows and columns/],
-    ['0,1.5,2,\n1.5,0,3,\n2,3,0,\n4,5,6,\n', /:1: '0 1.5 2' is not two hosts/],
-    [`Round trips (ms)\n# in seconds\n${MATRIX}`, /several units .*\(ms, seconds\)/],
+    [`${PAIRS}d,,1335.5\n`, /:4: '' in column 2 is empty/],
+    [`${PAIRS}c,d,slow\n`, /:4: 'slow' in column 3 is no time/],
+    [`${PAIRS}c,d,1e9\n`, /:4: .* is no round trip from 0 to 10 min/],
+    [`x,y,z\n${PAIRS}`, /:1: 'x y z' is no pair and no header; .* from,to,rtt/],
+    [',40,90\n40,,70\n90,70,\n', /:1: this row may hold names or round trips/],
+    [`${'1,'.repeat(10_001)}1\n"`, /:1: the row has 10002 cells; allowed are 10000 hosts/],
+    ['from,to,rtt min,rtt max\na,b,1,2\n', /name the round trips rtt/],
+    ['host,a,b,c\na,0,1,2\nb,1,0,2\nd,1,2,0\n', /4 columns and 3 rows, and none for 'c'/],
+    ['0,1.5,2,\n1.5,0,3,\n2,3,0,\n4,5,6,\n', /:1: '1.5' in column 2 is no host/],
+    [`Round trips (ms)\n# in seconds\n${MATRIX}`, /:2: a title names the unit 'seconds'.* rtt \(s\)/],
     ['0,0\n0,0\n', /has no round trips/],
-    ['PK\x03\x04\0\0', /not a text file/],
-    [Array.from({ length: 5_001 }, (_, at) => `a${at},b${at},1\n`).join(''), /10002 hosts; allowed are 10000/]
+    ['PK\x03\x04\0\0', /trips is not UTF-8; save it as UTF-8/],
+    [Array.from({ length: 5_001 }, (_, at) => `a${at},b${at},1\n`).join(''), /:5001: .* allowed are 10000/]
   ] as const
   for (const [content, message] of refused) assert.throws(() => read(content), message)
 })

@@ -520,11 +520,11 @@ describe('files', () => {
     const listed = await run(`nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${pairs} }`)
     assert.ok(nonEmpty(listed.lookups).every(({ ms }) => ms % 40 === 0))
     const bad = `latency: { model: matrix, file: ${write(t, '0 40\n40\n')} }`
-    await assert.rejects(run(bad), /data:2: the line has 1 round trips, and the file 2 lines/)
+    await assert.rejects(run(bad), /data:2: the row has 1 cell, and line 1 has 2/)
   })
 
   it('takes sessions from a trace', async (t) => {
-    const file = write(t, 'node,from,to\na,0,1000\nb,0,Infinity\nc,0,30\nc,50,inf\nd,60,1000\n')
+    const file = write(t, 'node,start,end\na,0,1000\nb,0,Infinity\nc,0,30\nc,50,inf\nd,60,1000\n')
     const { nodes } = await run(
       `duration: 100 s\nworkload.every: 10 s\nchurn: { trace: ${file}, identity: same }`
     )
@@ -532,7 +532,10 @@ describe('files', () => {
       nodes.map(({ node }) => node),
       [2, 0, 1, 2, 3]
     )
-    await assert.rejects(run(`churn.trace: ${write(t, 'a,5,1\n')}`), /data:1: 'a 5 1' is not a session/)
+    await assert.rejects(
+      run(`churn.trace: ${write(t, 'a,5,1\n')}`),
+      /data:1: the session ends before it starts/
+    )
   })
 })
 

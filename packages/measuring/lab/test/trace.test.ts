@@ -1,4 +1,4 @@
-// Churn traces, as crawlers, pandas, R and spreadsheets save them.
+// Churn traces, as crawlers and spreadsheets save them: the same sessions, or a message that names the cause.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,8 +7,6 @@ import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { runExperiment } from '../src/library.ts'
-import { readDate } from '../src/overlay/dates.ts'
-import { readMatrix } from '../src/overlay/matrix.ts'
 import { readTrace } from '../src/overlay/trace.ts'
 import { sessionsFor } from '../src/overlay/trace-fit.ts'
 
@@ -22,78 +20,77 @@ function reader<T>(t: TestContext, read: (path: string) => T): (text: string) =>
 
 const SESSIONS = [[{ from: 0, to: Infinity }], [{ from: 1_800_000, to: 5_400_000 }]]
 const FORMS = [
-  'a 0 Infinity\nb 1800 5400',
-  'a 0\nb 1800 5400',
-  'who,x,y\na,0,\nb,1800,5400',
+  'a 0 Infinity\nb   1800 5400',
+  '# node, and the seconds at which it came and left (Infinity: it was still up)\na\t0\tInfinity\nb\t1800\t5400.000\n# north looks around every 10 min',
+  'peer_id,first_seen,duration (min)\na,0,\nb,1800,60',
   'node,start_ms,end_ms\na,0,NaN\nb,1800000,5400000',
-  'node start (min) end (min)\na 0 inf\nb 30 90',
-  'node,from (min since start),to (min since start)\na,0,\nb,30,90',
-  'Sessions in hours\nnode;start;end\na;0;\nb;0,5;1,5\nTotal;0,5;1,5',
+  'Sessions of "May\n\nnode;start (h);end (h)\na;0;\n;;\nb;0,5;1,5',
+  'Sessions from start to end\na,0,\nb,1800,5400',
+  'Week 12\nnode start end\na 0 inf\nb 1800 5400',
+  'a 0,0 inf\nb 1800,0 5400,0',
   '# node start_min duration_h\n1 0 inf\n2 30 1',
-  'node,start,duration\na,0,\nb,1800,3600',
+  '# start, end, and so on\na\t0\t\nb\t1800\t5400',
   'node,start,end,duration\na,0,,99\nb,1800,5400,3600',
-  'leftAt,agent,peerId,joinedAt\n,x,a,0\n5400,x,b,1800',
-  'name,t0,t1,host,first_ip\na,0,,x,::1\nb,1800,5400,x,::1',
-  'a,0 days 00:00:00,NaT\nb,0 days 00:30:00,0 days 01:00:00\nb,0 days 00:40:00,0 days 01:30:00',
-  'start,end\n0,\n1800,5400',
-  ',node,start,end\n0,a,0.0,\n1,b,1800.0,5400.0\n2,Total,1800.0,5400.0',
-  ',start,end\na,0,\nb,1800,3000\nb,2000,5400\nc,7,7',
-  ',0,1,2\n0,a,0,\n1,b,1800,5400',
-  '"node" "start" "end"\n"1" "a" 0 NA\n"2" "b" 1800 5400',
-  'ip,start_h,end_h\n192.168.100.200,0,\n192.168.100.201,0.500,1.500',
-  'node,start,end\na,0:00:00,\nb,30 min,1:30:00',
+  ',node,start,end\n0,a,0.0,\n1,b,1800.0,5400.0',
+  'node|start|end\na|0|\nNODE|START|END\nb|1800|3000\nb|2000|5400',
+  'node,start,end\na,0,-1\nb,30 min,1.5 h',
   'node,start,end\na,1700000000,\nb,1700001800,1700005400',
-  'node,start,end\na,1700000000000,\nb,1700001800000,1700005400000',
+  'node,start (ns),end (ns)\na,1700000000000000000,\nb,1700001800000000000,1700005400000000000',
   'a,2024-03-31T00:00:00Z,\nb,2024-03-31T01:30:00+01:00,2024-03-31T03:30:00.000+02:00',
-  'node,first_seen,uptime\na,2024-03-01,NaT\nb,2024-03-01 00:30:00,0 days 01:00:00',
+  'Times in hours\nnode,first_seen,last_seen\na,2024-03-01,NaT\nb,2024-03-01 00:30:00,2024-03-01 01:30',
   '\uFEFFNode;Start;End\r\na;01.02.2024 23:00;\r\nb;01.02.2024 23:30;02.02.2024 00:30\r\n',
-  'node,start,end\na,1/12/24 11:00 PM,\nb,1/12/24 11:30 PM,1/13/24 12:30 AM',
+  'node,start,end\ra,1/12/24 11:00 PM,\rb,1/12/24 11:30 PM,1/13/24 12:30 AM',
   'node,start,end\na,12/01/2024 23:00,\nb,12/01/2024 23:30,13/01/2024 00:30',
   'node,start,end\na,31-Mar-24 23:00,\nb,31 MAR 2024 23:30,"April 1, 2024 12:30 AM"',
-  'a,2024-03-01T00:00:00Z,0001-01-01T00:00:00Z\nb,2024-03-01T00:30:00Z,2024-03-01T01:30:00Z',
   'node,start,end,isUp\na,0,900,True\nb,1800,5400,False',
-  'node,start,duration,censored\na,0,0,1\nb,1800,3600,0',
-  'node,open,close\na,0,\nb,1800,5400\nc,1,1',
-  ',seen,seen\n,min,max\npeer,,\na,0,\nb,1800,5400',
-  ',end,start\n,max,min\npeer,,\na,,0\nb,5400,1800',
+  'node,start,duration,censored\na,0,0,1\nb,1800,3600,',
   'host,joined,END,Start,Node\nx,7,,0,a\nx,7,5400,1800,b',
   'NODE,STARTMS,ENDMS,ISUP\na,0,900,TRUE\nb,1800000,5400000,FALSE',
-  'node,start,end,transports\na,0,,tcp;quic\nb,1800,5400,tcp;ws',
-  'Sessions, in hours, of May\na;0,0;-1,0\nb;0,5;1,5',
-  'node;start_h;end_h;version\na;0;;0.18\nb;0,5;1,5;0.20',
-  'node;start;end;share\na;0;;0,5\nb;1.800;5.400;0,25',
-  'node,start_ms,end_ms\na,0,\nb,"18,00,000","54,00,000"',
-  '"sep=;"\na;2024-Mar-13;\nb;13. 3. 2024 0:30;Mar. 13, 2024 1:30\n"# seen from north; south";;',
-  '# a remark,"\na,0,,"5\nb,1800,5400,x',
-  'end,node,start,duration\ncrash,a,0,\ncrash,b,1800,3600',
-  'node,min,max\na,0,\nb,1800,5400',
-  `id,peer_id,first_successful_visit,last_successful_visit,first_failed_visit,state,uptime
-1,7,2024-03-01 00:00:00.25+00,2024-03-01 02:00:00+00,,open,"[""2024-03-01"",)"
-2,8,2024-03-01 00:30:00.25+00,2024-03-01 01:30:00.25+00,2024-03-01 01:40:00+00,closed,`
+  'a,0,,tcp;quic\nb,1800,5400,tcp;ws',
+  'a,0,,"two\nlines"\nb,1800,5400,x',
+  'node;start;end\na;0;-1.0\nb;1.800;5.400,0',
+  'note,node,start,end\n#N/A,a,0,\n,b,1800,5400',
+  '"sep=;"\na;2024-Mar-13;\nb;13. 3. 2024 0:30;Mar. 13, 2024 1:30\n"# seen from north; south";;'
 ]
 
-it('reads the same sessions from every form', (t) => {
-  const read = reader(t, readTrace)
-  for (const text of FORMS) assert.deepEqual(read(text), SESSIONS, text)
+it('reads the same sessions from every form, without a warning', (t) => {
+  const read = warningsOf(t)
+  for (const text of FORMS) assert.deepEqual(read(text), { sessions: SESSIONS, warnings: [] }, text)
 })
 
-it('refuses what it would have to guess, and names the cause', (t) => {
+it('refuses what it would have to guess, and names the file, the line and the cause', (t) => {
   const read = reader(t, readTrace)
   for (const [text, cause] of [
-    ['a,1/2/2024,1/3/2024', /the day or the month/],
-    ['a,2024-02-30,2024-03-05', /:1: .*'2024-02-30' is not a time/],
-    ['a 2024-03-01 10:00:00 2024-03-01 11:00:00', /mixes dates/],
-    [
-      'node,start date,start time,end date,end time\na,2024-03-01,10:00:00,2024-03-02,11:00:00',
-      /which of the columns/
-    ],
-    ['node,start,start time,end\na,2024-03-01,10:00:00,2024-03-02', /which of the columns/],
-    ['node,duration\na,5', /which of the columns/],
-    ['node,duration,end\na,5,20', /which of the columns/],
-    ['node,time,event\na,5,join', /'join' is not a time/],
-    ['a,0,9\n,5,20', /names no node/],
-    ['a,1.71033E+12,\nb,1.71033E+12,1.71034E+12', /rounded Unix times/],
-    ['node,start,end', /has no sessions/]
+    ['', /data\.csv:1: no table begins .* node, start, and end or duration/],
+    ['node,start,end', /:1: no rows follow/],
+    ['node,start,end\na,1,1', /:1: no session has a length/],
+    ['n\0o\0d\0e\0', /data\.csv is not UTF-8; save it as UTF-8/],
+    ['Title\nwho,joined,left\na,0,9', /:2: 'who joined left' is no session and no header; name the columns/],
+    ['start,end\n0,9', /:1: .*name the columns node/],
+    ['a,0\nb,5', /:1: .*name the columns node/],
+    ['node,start,first_seen,end\na,0,1,9', /'start' and 'first_seen' mean the same/],
+    ['node,start (min),end\na,0,9', /name the units of both/],
+    ['node,start,end (min)\na,0,9', /name the units of both/],
+    ['Sessions in hours\nnode,start,end\na,0,9', /:1: a title names the unit 'hours'.*start \(min\)/],
+    ['a,1700000000000,', /:1: .* is too large; .* start \(ms\)/],
+    ['a,1801430001,1.80144E+09', /'1\.80144E\+09' in column 3 is a rounded Unix time/],
+    ['a;1.800;5.400', /'1\.800' in column 2 may have decimals or a thousands separator/],
+    ['a,-5,9', /'-5' in column 2 is negative/],
+    ['a,0,soon', /'soon' in column 3 is no time/],
+    ['a,0,9 years', /'9 years' in column 3 is no time/],
+    ['a,5,1', /:1: the session ends before it starts/],
+    ['a,1/2/2024,1/3/2024', /the day or the month; write it as 2024-01-31/],
+    ['a,0,2024-03-05', /is a date among numbers/],
+    ['a 2024-03-01 10:00:00 2024-03-01 11:00:00', /'10:00:00' in column 3 is no date/],
+    ['a,2024-03-01,2024-03-13 01:00:75', /is no date/],
+    ['a,2024-03-01,13 Marhc 2024', /is no date/],
+    ['a,0024-03-01,2024-03-02', /is before 1970/],
+    ['node,start,end,censored\na,0,9,maybe', /'maybe' in column 4 is none of true/],
+    ['a,0,9\n,5,20', /:2: '' in column 1 is empty/],
+    ['a,0,9\n#REF!,5,20', /:2: '#REF!' in column 1 is a failed formula/],
+    ['a,0,9\nAverage,0,9', /:2: .* a total/],
+    ['node,start,end,note\na,0,,"\nb,1,2,"', /:2: a quote encloses the next row/],
+    ['a,0,9\nnode,start,end\nb,1,2', /:1: this looks like a row, but the header is in line 2/]
   ] as const)
     assert.throws(() => read(text), cause, text)
 })
@@ -105,63 +102,15 @@ function warningsOf(t: TestContext) {
   })
 }
 
-it('warns if a comment or an unknown column changes how the first three are read', (t) => {
-  const read = warningsOf(t)
-  for (const [text, reading] of [
-    ['# recorded in days 3 to 5\na,0,300', /column 2 \(in days\).*, and not as .*column 2 \(in seconds\)/],
-    [
-      'node,up,down,prefix_length\na,0,300,24',
-      /its duration in column 4 .*, and not as .*its end in column 3/
-    ],
-    ['node,up,path_length\na,10,300', /its duration in column 3/],
-    ['node,start,end # sampled every 5 min\na,0,300', /its end in column 3 \(in minutes\)/],
-    ['node,start,end (sampled every 5 min)\na,0,300', /its end in column 3 \(in minutes\)/],
-    ['n,u,d\na,0,300', /its end in column 3 \(in days\)/],
-    ['# who, when they join, for which length\na,10,300', /its duration in column 3/],
-    ['node,start,end,status\na,0,300,open', /no end if 'status' says so/],
-    ['node,start,end,open\na,0,300,1', /no end if 'open' says so/],
-    ['who,start,end,node\na,0,300,x\nb,0,300,x', /a node in column 4/]
-  ] as const)
-    assert.match(read(text).warnings.join(), reading, text)
-})
-
-it('does not warn of known names, nor of what changes nothing', (t) => {
-  const read = warningsOf(t)
-  for (const text of [
-    '# recorded early, in seconds\nnode,up,down,prefix\na,0,300,24',
-    'node,start_ms,end_ms\na,0,300',
-    'start,end,peer\n0,300,a\n400,500,a',
-    'peer_id,first_seen,duration (min),agent,censored\na,5,300,x,1\nb,5,300,x,0',
-    'node,start,end,isUp\na,0,300,true',
-    ',node,start,end\n0,1,2,300'
-  ])
-    assert.deepEqual(read(text).warnings, [], text)
-})
-
-it('reads the first three columns, with a warning, if only the rest is unclear', (t) => {
-  const read = warningsOf(t)
-  for (const text of [
-    '# in seconds, in hours 3 to 5\na,0,300',
-    'node,up,down,path_length\na,0,300,1\na,0,300,x'
-  ]) {
-    const { sessions, warnings } = read(text)
-    assert.deepEqual(sessions, [[{ from: 0, to: 300_000 }]])
-    assert.match(
-      warnings.join(),
-      /without its comments and further columns: .*(several units|'x' is not a time)/
-    )
-  }
-})
-
-it('the warning is among those of the experiment, for both simulators', async (t) => {
+it('a warning is among those of the experiment, for both simulators', async (t) => {
   const folder = temporaryFolder(t)
   const trace = join(folder, 'sessions.csv')
-  writeFileSync(trace, '# in days 3 to 5\na,0,9\nb,0,9\nc,0,9')
+  writeFileSync(trace, 'a,0,9\nb,0,9\nB,0,9')
   for (const [name, workload] of Object.entries({ overlay: { lookups: 3 }, nodes: { objects: 1 } })) {
     const experiment = { duration: '10 s', seeds: 1, churn: { trace }, workload }
     const { warnings } = await runExperiment(experiment, { out: join(folder, name), threads: 1 })
     assert.ok(
-      warnings.some(({ text }) => text.includes('sessions.csv is read as')),
+      warnings.some(({ text }) => text.includes('count as two nodes')),
       name
     )
   }
@@ -210,7 +159,6 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
     host: 'x',
     joined: '0.5',
     status: 'open',
-    censored: '1',
     ratio: '#DIV/0!',
     transports: 'tcp|quic',
     note: 'a "slow" one,\n# 2'
@@ -226,7 +174,7 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
       const text = [0, ...rows]
         .map((row) => columns.map((cells) => saved(cells[row])).join(delimiter))
         .join('\r\n')
-      const { sessions, warnings } = read(isUpperCase ? text.toUpperCase().replace('TRUE', 'WAHR') : text)
+      const { sessions, warnings } = read(isUpperCase ? text.toUpperCase() : text)
       const spans = sessions.map((all) => all.map(({ from, to }) => `${from / 60_000}-${to / 60_000}`).join())
       assert.deepEqual([spans.sort(), warnings], [['0-1,7-Infinity', '0-8'], []], text)
     }
@@ -236,8 +184,8 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
 
 it('warns if a crawl’s sessions lack a column that tells a pause from a departure', (t) => {
   const read = warningsOf(t)
-  assert.match(read('node,start,end,state\na,0,1,lost').warnings.join(), /lacks the column start_known/)
-  assert.match(read('node,start,end,start_known\na,0,1,false').warnings.join(), /lacks the column state/)
+  assert.match(read('node,start,end,state\na,0,1,lost').warnings.join(), /the column start_known is missing/)
+  assert.match(read('node,start,end,start_known\na,0,1,false').warnings.join(), /the column state is missing/)
   assert.deepEqual(read('node,start,end,state\na,0,1,ended').warnings, [])
 })
 
@@ -258,17 +206,8 @@ it('warns of sessions that a # in an unused first column turns into comments', (
     assert.deepEqual(read(text).sessions, sessions, text)
     assert.match(read(text).warnings.join(), /begin with # \(2, the first in line 3\)/, text)
   }
-  for (const text of ['a,0,9\n# b,0,9', 'note,node,start,end\nx,a,0,9\n# a remark\n# see,rows,2,and 3'])
+  for (const text of ['a,0,9\n# b,0', 'note,node,start,end\nx,a,0,9\n# a remark\n# see,rows,two,and 3'])
     assert.deepEqual(read(text), { sessions, warnings: [] }, text)
-})
-
-it('warns of rounded Unix times in any notation, even if only one is rounded', (t) => {
-  const read = warningsOf(t)
-  for (const text of ['a,1.80144E+9,inf', 'a;1,801441e+12;inf', 'a,1801430001,1.80144E+09'])
-    assert.match(read(text).warnings.join(), /rounded Unix times, such as 1.80144/, text)
-  assert.throws(() => read('a,1.80144E+9,1.80144E+9'), /rounded Unix times/)
-  for (const text of ['a,1e3,1e9', 'a,1.801440001e+09,inf', 'node,start,duration\na,1801440001,1e3'])
-    assert.deepEqual(read(text).warnings, [], text)
 })
 
 it('has the same sessions after sorting, with the nodes in the order of their first rows', (t) => {
@@ -277,7 +216,7 @@ it('has the same sessions after sorting, with the nodes in the order of their fi
 })
 
 /** A crawler sees 20 nodes, ten seconds apart. */
-const CRAWLED = `peer,first_seen,last_seen\n${Array.from({ length: 20 }, (_, at) => `${at},${10 * at},`).join('\n')}`
+const CRAWLED = `peer_id,first_seen,last_seen\n${Array.from({ length: 20 }, (_, at) => `${at},${10 * at},`).join('\n')}`
 
 it('stores the objects of a crawler’s trace in the whole network, in both simulators', async (t) => {
   const folder = temporaryFolder(t)
@@ -337,21 +276,6 @@ it('changes only the warm-up of a trace that begins too small, and says if that 
   )
 })
 
-it('reads units and totals of round trips in the same way', (t) => {
-  const read = reader(t, readMatrix)
-  for (const text of [
-    'from,to,rtt_ns\na,b,40000000\nTotal,,40000000',
-    'from,to,rtt_min\na,b,40',
-    ',a,b,Total\na,0,40,40\nb,40,0,40\nTotal,40,40,80'
-  ])
-    assert.deepEqual(read(text), read('a,b,40'), text)
-})
-
-it('reads any date that JavaScript writes', async () => {
-  const isRead = (ms: number) => Math.round(readDate(new Date(ms).toISOString(), 'month')) === ms
-  await fc.assert(fc.property(fc.integer({ min: 0, max: 4e12 }), isRead), { seed: 1 })
-})
-
 it('gives valid sessions for a damaged file, or an error with its name', async (t) => {
   const read = reader(t, readTrace)
   const noise = fc.string({ unit: fc.constantFrom(...'019,;:-./ \n"#e('), maxLength: 4 })
@@ -374,74 +298,4 @@ it('gives valid sessions for a damaged file, or an error with its name', async (
     }
   )
   await fc.assert(property, { seed: 1, numRuns: 500 })
-})
-
-it('reads a damaged date that still has a meaning, and warns of it', (t) => {
-  const warnings: string[] = []
-  const read = reader(t, (path) => readTrace(path, (text) => warnings.push(text)))
-  const ends = [
-    '2004-03-13 01:00:75',
-    '13 Marhc 2004 01:01:15',
-    '13.3.4 01:01:15',
-    '0004-03-13 01:01:15',
-    '2004-03-13 13:01:15 AM',
-    '2004-03-14T03:11:15+25:70'
-  ]
-  for (const end of ends) {
-    assert.deepEqual(read(`node,start,end\na,2004-03-13 01:00,${end}`), [[{ from: 0, to: 75_000 }]], end)
-    assert.match(warnings.splice(0).join(), /damaged dates.* 2004-03-13T01:01:15/)
-  }
-  read('node,start,end\na,2004-03-13 01:00,0001-01-01 00:00')
-  assert.deepEqual(warnings, [])
-})
-
-it('skips the rows of a trace or a matrix that a failed formula has destroyed', (t) => {
-  for (const row of ['#REF!,#REF!,#REF!', '#NAME?,1,2']) {
-    const warnings: string[] = []
-    const read = reader(t, (path) => readTrace(path, (text) => warnings.push(text)))
-    assert.deepEqual(read(`node,start,end\na,0,\n${row}\nb,1800,5400`), SESSIONS)
-    assert.match(warnings.join(), /spreadsheet error .*line 3/)
-    assert.equal(reader(t, readMatrix)(`from,to,rtt\na,b,3\na,c,4\nb,c,5\n${row}`).size, 3)
-  }
-})
-
-it('also skips a destroyed row that is quoted, or follows an empty column', (t) => {
-  for (const text of [
-    'node,start,end\na,0,\n"#REF!",1,2\nb,1800,5400',
-    'node,start,end\na,0,\n"#REF!","#REF!","#REF!"\nb,1800,5400',
-    ',node,start,end\n,a,0,\n,#REF!,1,2\n,b,1800,5400'
-  ]) {
-    const warnings: string[] = []
-    const read = reader(t, (path) => readTrace(path, (warning) => warnings.push(warning)))
-    assert.deepEqual(read(text), SESSIONS)
-    assert.match(warnings.join(), /spreadsheet error .*line 3/)
-  }
-  assert.throws(() => reader(t, readTrace)('"#REF!",1,2'), /has no sessions/)
-})
-
-it('ignores ditto marks and stray numbers in a column of notes', (t) => {
-  assert.deepEqual(reader(t, readTrace)('node,start,end,note\na,0,,"\nb,1800,5400,"'), SESSIONS)
-  assert.equal(reader(t, readMatrix)('from;to;rtt;note\na;b;3,5;+1.5\na;c;4;.5\nb;c;5;').rtt[1], 3.5)
-})
-
-it('ignores ditto marks in any column, but keeps a note of several lines in one cell', (t) => {
-  for (const text of [
-    'note,node,start,end\n",a,0,\n",b,1800,5400',
-    'node;note;start;end\na;";0;\nb;";1800;5400',
-    'node,start,end,note,site\na,0,,",x\nb,1800,5400,",y',
-    'node,start,end,site,os\na,0,,",bsd\nb,1800,5400,south,"',
-    'node,start,end,site,os\na,0,,north,"\nb,1800,5400,",bsd',
-    'node,note,start,end\na,"\nseen 2 times, slow, lost\n",0,\nb,,1800,5400',
-    'node,note,start,end\na,"; seen 2 times,\nthen lost",0,\nb,,1800,5400'
-  ])
-    assert.deepEqual(reader(t, readTrace)(text), SESSIONS, text)
-})
-
-it('keeps the delimiters in a quoted note whose other quotes are not those of CSV', (t) => {
-  for (const note of ['"slow, said \\"busy\\" twice"', '"x, y" he said'])
-    assert.deepEqual(reader(t, readTrace)(`node,note,start,end\na,${note},0,\nb,,1800,5400`), SESSIONS, note)
-})
-
-it('skips the hints of the delimiter in joined files, but no row that only begins like one', (t) => {
-  assert.deepEqual(reader(t, readTrace)('sep=,\nnode,start,end\na,0,\nsep=,\nsep=b,1800,5400'), SESSIONS)
 })

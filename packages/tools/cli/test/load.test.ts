@@ -1,7 +1,9 @@
 // `halley call --each` against a real node. The method adds, so a call that ran twice would show in the sum.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
@@ -28,7 +30,7 @@ async function setUp(t: TestContext) {
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop().then(() => node.stop()))
   const folder = temporaryFolder(t)
-  const file = (name: string, text: string): string => {
+  const file = (name: string, text: string | Buffer): string => {
     writeFileSync(join(folder, name), text)
     return join(folder, name)
   }
@@ -61,6 +63,24 @@ test('a load reports refused records, and a second one makes only their calls', 
     (await halley('call', 'account', '{n}', 'book', '--each', json, '--progress', json)).err,
     /is not the progress of a load/
   )
+})
+
+test('a file that turns out not to be UTF-8 loads nothing, and a pipe says how many calls it has made', async (t) => {
+  const { url, file, halley, amountsOf } = await setUp(t)
+  const rows = `id,amount,note\n${`a,1,${'x'.repeat(20_000)}\n`.repeat(20)}`
+  const bytes = Buffer.from(`${rows}a,1,é\n`, 'latin1')
+  const args = ['call', 'account', '{id}', 'add', '{amount}', '1', '--types', 'amount=number', '--each']
+  assert.match((await halley(...args, file('a.csv', bytes))).err, /a\.csv is not UTF-8; save it as UTF-8/)
+  assert.deepEqual(await amountsOf('a'), [])
+
+  const pipe = join(temporaryFolder(t), 'pipe')
+  execFileSync('mkfifo', [pipe])
+  const [{ err }] = await Promise.all([
+    captured(...args, pipe, '--progress', `${pipe}.progress`, '--node', url),
+    writeFile(pipe, bytes)
+  ])
+  const made = ((await amountsOf('a')) as number[]).length
+  assert.match(err, new RegExp(`pipe is not UTF-8; save it as UTF-8.*made ${made} calls?;`, 's'))
 })
 
 test('a first record that does not fit is skipped, and ten of them end the load', async (t) => {

@@ -7,7 +7,6 @@ import { type TestContext, test } from 'node:test'
 import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { jsonRecords } from '../src/load/json.ts'
-import { numberIn } from '../src/load/numbers.ts'
 import type { ColumnTypes } from '../src/load/record.ts'
 import { readRecords } from '../src/load/records.ts'
 
@@ -33,7 +32,7 @@ test('the same records are read from every usual form', async (t) => {
     `ID\n${csv}`,
     `\ufeff${csv.replaceAll('\n', '\r\n')}`,
     csv.replaceAll('\n', '\r').replaceAll(',', '\t'),
-    Buffer.from(`\ufeffsep=;\n${csv.replaceAll(',', ';')}`, 'utf16le'),
+    `\ufeffsep=;\n${csv.replaceAll(',', ';')}`,
     'Our customers, in May\n\n"id", name ,\n007, "Zoë\nB",\n,,\n\nid,name,\nb,5" disk,',
     JSON.stringify(records),
     `\ufeff${JSON.stringify(records, null, 2)}`,
@@ -57,14 +56,17 @@ test('a column has the type that it is given, and no number is guessed', async (
     (await read(`id;x\na;${text}`, new Map([['x', type]])))[0]?.fields.x
   assert.equal(await cell('-1,234.50', 'number'), -1234.5)
   assert.equal(await cell('1.234,5', 'comma-number'), 1234.5)
-  for (const text of ["'1234", '１２３４', '1234.', '1.234e3'])
+  for (const text of ['1 234', '1234.', '1234,0', '1.234e3'])
     assert.equal(await cell(text, 'number'), 1234, text)
   assert.equal(await cell('TRUE', 'boolean'), true)
   assert.deepEqual(await cell('[1]', 'json'), [1])
   assert.equal(await cell('', 'number'), undefined)
-  for (const text of ['1,234', '1.234', '1,5', '-', '4 €', '9007199254740993'])
+  for (const text of ['1,234', '1.234', '-', '4 €', '9007199254740993'])
     await assert.rejects(cell(text, 'number'), /line 2: /, text)
-  await assert.rejects(cell(' -   ', 'comma-number'), /may mean zero or no value/)
+  await assert.rejects(cell('1,234', 'number'), /or use the type point-number for 1,234\.5, or comma-number/)
+  await assert.rejects(cell('maybe', 'boolean'), /"maybe" in the column x is none of true/)
+  const [first] = await read('id;x\na;1,250\nb;4,5', new Map([['x', 'number']]))
+  assert.equal(first?.fields.x, 1.25)
 })
 
 test('the command chooses the spelling of a column', async (t) => {
@@ -76,25 +78,6 @@ test('the command chooses the spelling of a column', async (t) => {
   assert.deepEqual(record?.fields, { id: 'a', unitPrice: -1250, soldBy: '', madeIn: 'Peru' })
 })
 
-test('a number of any locale is read by its type, and the type number never misreads it', async () => {
-  const locales = fc.constantFrom('en-US', 'en-IN', 'de-CH', 'de-DE', 'fr-FR', 'sv-SE')
-  const isRead = fc.property(locales, fc.integer(), fc.nat(9), fc.nat(3), (locale, seed, cut, decimals) => {
-    const value = Math.trunc(seed / 10 ** cut) / 10 ** decimals
-    const text = value.toLocaleString(locale)
-    const type = (0.5).toLocaleString(locale).includes(',') ? 'comma-number' : 'point-number'
-    const [declared, plain] = [numberIn(text, type, ';'), numberIn(text, 'number', ';')]
-    assert.equal('json' in declared && Number(declared.json), value)
-    if ('json' in plain) assert.deepEqual(plain, declared)
-    else assert.ok(plain.why.includes(type))
-  })
-  await fc.assert(isRead, { seed: 1, numRuns: 500 })
-  const isJson = fc.property(fc.string({ unit: fc.constantFrom(...'0159,.-+() e') }), (text) => {
-    const read = numberIn(text, 'point-number', ',')
-    return 'why' in read || typeof JSON.parse(read.json) === 'number'
-  })
-  await fc.assert(isJson, { seed: 1, numRuns: 1000 })
-})
-
 test('the dates of a column have one order of day and month', async (t) => {
   const read = readerFor(t)
   const dates = (...cells: string[]) =>
@@ -104,22 +87,23 @@ test('the dates of a column have one order of day and month', async (t) => {
     6
   )
   await assert.rejects(dates('1/31/2024', '5/5/2024', '31/1/2024'), /line 4: .* has the day first/)
-  await assert.rejects(dates('1/2/2024', '5/5/2024'), /line 2: .* is ambiguous/)
+  await assert.rejects(dates('1/2/2024', '5/5/2024'), /line 2: .* use the type dmy-date or mdy-date/)
   assert.match(JSON.stringify(await dates('1/2/2024', '1/31/2024', '3/4/2024')), /2024-01-02.*2024-03-04/)
   assert.match(JSON.stringify(await dates('1/2/2024', '31/1/2024')), /2024-02-01/)
 })
 
-test('a CSV file in Windows-1252 is read with a warning', async (t) => {
+test('without a named column, the first line is the header, and a title is reported', async (t) => {
   const file = join(temporaryFolder(t), 'records')
-  const warnings: string[] = []
-  const ids = (content: Buffer | string) => {
+  const read = async (content: string) => {
     writeFileSync(file, content)
-    const records = readRecords(file, ['id'], new Map(), (text) => warnings.push(text))
-    return Array.fromAsync(records, ({ fields }) => fields.id)
+    const warnings: string[] = []
+    const records = readRecords(file, [], new Map(), (text) => warnings.push(text))
+    return { all: await Array.fromAsync(records, ({ fields }) => fields), warnings }
   }
-  assert.deepEqual([await ids('id\nZo\ufffd'), warnings], [['Zo\ufffd'], []])
-  assert.deepEqual(await ids(Buffer.from('id\nZoë \x80', 'latin1')), ['Zoë €'])
-  assert.match(warnings.join(), /Windows-1252/)
+  assert.deepEqual(await read('sep=;\n;\na;b\n1;2'), { all: [{ a: '1', b: '2' }], warnings: [] })
+  assert.match((await read('Report,May\na,b\n1,2')).warnings.join(), /columns Report, May by line 1/)
+  await assert.rejects(read('Report\na;b\n1;2'), /line 1: this may be a title; .*--types NAME=text/)
+  await assert.rejects(read(',,\n'), /has no header/)
 })
 
 test('a year of two digits is read, with one warning for its column', async (t) => {
@@ -142,8 +126,10 @@ test('a mistake is refused with its line and its cause', async (t) => {
     ['id,id\na,b', /line 1: two columns/],
     ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],
     ['id,name\na,b\nc,"d\ne,f', /line 3: a quote/],
-    [Buffer.concat([Buffer.from('id\né\n'), Buffer.from('Zoë\n', 'latin1')]), /line 3: .*save it as UTF-8/],
-    [Buffer.from('{"id": "Zoë"}', 'latin1'), /line 1: .*save it as UTF-8/],
+    ['id,,x\na,b,c', /line 2: column 2 has a value, but no name/],
+    [Buffer.from(`id\n${'a\n'.repeat(70_000)}Zoë`, 'latin1'), /records is not UTF-8; save it as UTF-8/],
+    [Buffer.from('id\na', 'utf16le'), /records is not UTF-8/],
+    [Buffer.from('{"id": "Zoë"}', 'latin1'), /records is not UTF-8/],
     ['{"id": 1}\n{"id": 2,}', /line 2: the record is not JSON/],
     ['{"id": 1}\n{"id": 2\n', /line 2: .*cut off/],
     ['[{"id": 1},\n', /no closing \]/],

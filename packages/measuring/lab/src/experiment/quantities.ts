@@ -7,6 +7,7 @@ export type Outcome<T> = { readonly value: T } | { readonly wrong: string }
 type Units = Readonly<Record<string, number>>
 
 const TIMES = units({
+  'ns nanosecond nanoseconds': 0.000_001,
   'us µs μs microsecond microseconds': 0.001,
   'ms msec msecs millisecond milliseconds': 1,
   's sec secs second seconds': 1_000,

@@ -5,7 +5,7 @@
 // the triangle inequality does not hold, as in real networks.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
-import type { DataLog } from './data-log.ts'
+import type { DataLog } from './data-file.ts'
 import { type Matrix, readMatrix } from './matrix.ts'
 
 export interface Latency {

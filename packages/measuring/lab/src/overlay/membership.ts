@@ -10,8 +10,8 @@ import type { Host } from './host.ts'
 import { checked, readOnly, SortedIds } from './ids.ts'
 import type { Report } from './report.ts'
 import { SPACE } from './space.ts'
+import type { Session } from './trace.ts'
 import { sessionsFor } from './trace-fit.ts'
-import type { Session } from './trace-sessions.ts'
 import type { World } from './world.ts'
 
 /** The interval between the joins of the initial nodes. */

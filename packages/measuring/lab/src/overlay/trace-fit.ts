@@ -2,9 +2,9 @@
 // node, on which a run would store all objects.
 import { showDuration } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
-import type { DataLog } from './data-log.ts'
+import type { DataLog } from './data-file.ts'
+import type { Session } from './trace.ts'
 import { readTrace } from './trace.ts'
-import type { Session } from './trace-sessions.ts'
 
 /** Shares of the usual number of nodes: with the first a trace begins too small, and with the second a network is full. */
 const SHARES = { small: 0.5, full: 0.9 }

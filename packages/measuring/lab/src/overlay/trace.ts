@@ -1,140 +1,251 @@
-// Reads a churn trace: a table with a row for each session. Its header says which columns have the node, the start, and the end or the
-// duration, and in which unit. Without a header, they are the first three columns, in seconds. trace-columns.ts finds the columns, and
-// trace-sessions.ts parses the rows. This file decides which part of the table they get, and warns of what is doubtful.
-//
-// Recognizing a column by a similar name, or a header or a unit in a comment, is a guess. To expose a wrong guess, the same parser also reads the part
-// of the table that needs none. If the two readings differ, the user gets a warning.
-import { isDeepStrictEqual } from 'node:util'
+// Reads a churn trace: a table with a row for each session. Its header names the columns of the node, the
+// start, and the end or the duration. Without a header, they are the first three, in seconds.
 import { showDuration } from '@halley/model'
-import { isError } from '../spreadsheet/cells.ts'
-import { CRAWLED, originOfTrace } from './crawled-trace.ts'
-import { counted, type DataLog, MAX_MISSING } from './data-log.ts'
-import { type Line, readTable, type Table, withColumns } from './table.ts'
-import { splitHeader, unambiguousPartOf } from './trace-columns.ts'
-import { type Reading, readSessions, type Session } from './trace-sessions.ts'
+import { parseDate } from '../spreadsheet/dates.ts'
+import { type Row, TableError } from '../spreadsheet/table.ts'
+import { booleanOf, CellError, dateColumn } from '../spreadsheet/values.ts'
+import {
+  checkTitles,
+  columnNamed,
+  columnsNamed,
+  counted,
+  type DataLog,
+  type DataTable,
+  isQuantity,
+  MAX_MISSING,
+  MISSING,
+  type Named,
+  nameIn,
+  readCell,
+  readDataFile,
+  type Shape,
+  timeReader
+} from './data-file.ts'
 
-type Warn = DataLog['warn'] | undefined
+/** A session of a trace, in milliseconds. */
+export interface Session {
+  readonly from: number
+  readonly to: number
+}
+
+/** A session as one row states it. */
+interface Period extends Session {
+  readonly node: string
+  /** When a node whose departure was not seen was last seen. Infinite if the row does not say. */
+  readonly seenUntil: number
+  /** The lab's crawler has lost sight of the node. */
+  readonly isLost: boolean
+  /** The lab's crawler has seen the node join. */
+  readonly isStartKnown: boolean
+}
+
+interface Columns {
+  readonly node: Named
+  readonly start: Named
+  readonly end: Named
+  /** Whether `end` counts from the start of its session. */
+  readonly isDuration: boolean
+  readonly state?: Named | undefined
+  readonly censored?: Named | undefined
+  readonly startKnown?: Named | undefined
+}
+
+const NODE = ['node', 'peer_id']
+const START = ['start', 'first_seen']
+const END = ['end', 'last_seen']
+const DURATION = ['duration']
+
+const SHAPE: Shape = {
+  isHeader: (cells) => [START, [...END, ...DURATION]].every((names) => columnsNamed(cells, names).length > 0),
+  isRow: ([, start = '']) => isQuantity(start) || isDate(start),
+  advice: 'name the columns node, start, and end or duration, with units as in start (min)'
+}
+
+/** Ten years. No experiment lasts as long, so a trace that begins later has Unix times. */
+const ABSOLUTE_MS = 3.15e11
+/** A later time is a Unix time in a smaller unit than its column has. */
+const LATEST_MS = 1_000 * ABSOLUTE_MS
+/** A spreadsheet saves a long number as it shows it, such as 1.80144E+09. */
+const ROUNDED = /^\d[.,]\d{1,6}e\+?\d+$/i
 
 /** Returns each node's sessions, earliest first. @throws RangeError */
 export function readTrace(path: string, warn?: DataLog['warn'], read?: DataLog['read']): Session[][] {
-  const { reading, errorRows } = readDespiteErrors(path, warn)
-  read?.({ of: 'churn', text: summaryOf(reading, errorRows) })
-  warnOfDoubts(reading, path, warn)
-  return reading.sessions
+  return readDataFile(path, SHAPE, { warn }, (table) => {
+    const columns = columnsOf(table)
+    const hasDates = isDate(table.rows[0]?.cells[columns.start.at] ?? '')
+    const periods = withoutPauses(periodsOf(table, columns, hasDates))
+    // A crawler that has seen a node only once records a session of no length.
+    const lasting = periods.filter(({ from, to }) => to > from)
+    if (lasting.length === 0) throw new TableError(table.start.line, 'no session has a length')
+    // Dates and Unix times count from the first session.
+    const earliest = lasting.reduce((least, { from }) => Math.min(least, from), Number.POSITIVE_INFINITY)
+    const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
+    const byNode = Map.groupBy(lasting, ({ node }) => node)
+    const sessions = Array.from(byNode.values(), (own) =>
+      merged(own).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
+    )
+    read?.({ of: 'churn', text: summaryOf(sessions, periods.length - lasting.length, columns) })
+    for (const doubt of doubtsOf(periods, byNode, columns)) warn?.(`In the trace ${path}, ${doubt}`)
+    return sessions
+  })
 }
 
-// ── which part of the table is read ──
+function isDate(cell: string): boolean {
+  return parseDate(cell) !== undefined
+}
+
+/** @throws TableError */
+function columnsOf({ start: first }: DataTable): Columns {
+  if (!first.isHeader && first.cells.length >= 3)
+    return { node: { at: 0 }, start: { at: 1 }, end: { at: 2 }, isDuration: false }
+  const [node, start, until, duration] = [NODE, START, END, DURATION].map((names) =>
+    columnNamed(first, names)
+  )
+  const end = until ?? duration
+  if (node === undefined || start === undefined || end === undefined)
+    throw new TableError(
+      first.line,
+      `'${first.cells.join(' ')}' is no session and no header; ${SHAPE.advice}`
+    )
+  const isUnitMissing = end.unitMs === undefined ? start.unitMs !== undefined : until && !start.unitMs
+  if (isUnitMissing)
+    throw new TableError(
+      first.line,
+      `name the units of both '${first.cells[start.at]}' and '${first.cells[end.at]}'`
+    )
+  return {
+    ...{ node, start, end, isDuration: until === undefined },
+    state: columnNamed(first, ['state']),
+    censored: columnNamed(first, ['censored', 'isUp']),
+    startKnown: columnNamed(first, ['start_known'])
+  }
+}
+
+/** @throws TableError */
+function periodsOf(table: DataTable, columns: Columns, hasDates: boolean): Period[] {
+  const { node, start, end, isDuration, state, censored, startKnown } = columns
+  const times = () => table.rows.values().flatMap(({ cells }) => [cells[start.at] ?? '', cells[end.at] ?? ''])
+  const readNumber = timeReader(table, times())
+  const dates = dateColumn()
+  if (hasDates) times().some(dates.learn)
+
+  const readerOf = ({ unitMs }: Named, isDated: boolean) => {
+    if (!isDated && unitMs === undefined) checkTitles(table, 1_000, 'node,start (min),end (min)')
+    return (cell: string): number => {
+      if (!isDated && isDate(cell)) throw new CellError('is a date among numbers; use one or the other')
+      const ms = isDated ? dates.read(cell) : readNumber(cell, unitMs ?? 1_000)
+      if (ms < 0) throw new CellError(isDated ? 'is before 1970' : 'is negative')
+      if (ms > ABSOLUTE_MS && ROUNDED.test(cell))
+        throw new CellError('is a rounded Unix time; save it with all its digits')
+      if (ms > LATEST_MS) throw new CellError('is too large; name its unit in the header, as in start (ms)')
+      return ms
+    }
+  }
+  const readStart = readerOf(start, hasDates)
+  const readEnd = readerOf(end, hasDates && !isDuration)
+  const isSet = (row: Row, flag: Named) => readCell(row, flag.at, (cell) => cell !== '' && booleanOf(cell))
+
+  return table.rows.map((row) => {
+    const from = readCell(row, start.at, readStart)
+    const stated = readCell(row, end.at, (cell) => (MISSING.test(cell) ? Infinity : readEnd(cell)))
+    const seenUntil = isDuration ? from + stated : stated
+    if (seenUntil < from) throw new TableError(row.line, 'the session ends before it starts')
+    const stateName = state && row.cells[state.at]?.toLowerCase()
+    const isOpen = stateName === 'open' || (censored !== undefined && isSet(row, censored))
+    return {
+      node: readCell(row, node.at, nameIn),
+      from,
+      to: isOpen ? Infinity : seenUntil,
+      seenUntil,
+      isLost: stateName === 'lost',
+      isStartKnown: startKnown === undefined || isSet(row, startKnown)
+    }
+  })
+}
 
 /**
- * A spreadsheet error in an unused first column does no harm. If one has replaced a node or a time, the rows that begin with one are skipped, and
- * `errorRows` counts them.
+ * A series of crawls loses all sessions when the crawler pauses, which is no departure of the whole network.
+ * So a lost session continues with the node's next one, if that was found running.
  */
-function readDespiteErrors(path: string, warn: Warn): { reading: Reading; errorRows: number } {
-  const table = readTable(path, 'keep')
-  const beginsWithError = ({ cells }: Line) => isError(cells[0])
-  const withError = table.lines.filter(beginsWithError)
-  if (withError[0] === undefined || areErrorsHarmless(table, path))
-    return { reading: chooseReading(table, path, warn), errorRows: 0 }
-  warn?.(
-    `In the trace ${path}, rows that begin with a spreadsheet error are skipped (${withError.length}, the first in line ${withError[0].number}).`
-  )
-  // `readTable` skips by a row's text, and so keeps an error that is quoted or follows an empty column.
-  const rest = readTable(path, 'skip')
-  const lines = rest.lines.filter((line) => !beginsWithError(line))
-  if (lines.length === 0) throw new RangeError(`${path} has no sessions`)
-  return { reading: chooseReading({ ...rest, lines }, path, warn), errorRows: withError.length }
+function withoutPauses(periods: readonly Period[]): readonly Period[] {
+  if (!periods.some(({ isLost }) => isLost)) return periods
+  const bridged = new Map<Period, Period>()
+  const nextOf = new Map<string, Period>()
+  const latestFirst = periods.toSorted((a, b) => a.from - b.from || a.to - b.to).reverse()
+  for (const period of latestFirst) {
+    const next = nextOf.get(period.node)
+    const hasStayed = period.isLost && next !== undefined && !next.isStartKnown && next.to > period.to
+    const whole = hasStayed ? { ...period, to: next.to, seenUntil: next.seenUntil } : period
+    bridged.set(period, whole)
+    nextOf.set(period.node, whole)
+  }
+  return periods.map((period) => bridged.get(period) as Period)
 }
 
-function areErrorsHarmless(table: Table, path: string): boolean {
-  const trial = orRefusal(() => chooseReading(table, path, undefined))
-  if (trial instanceof RangeError) return false
-  return !trial.names.some(isError)
-}
-
-/** Reads the whole table if that is possible, and otherwise the part that needs no guess. */
-function chooseReading(table: Table, path: string, warn: Warn): Reading {
-  const body = splitHeader(table)
-  const origin = originOfTrace(body.header, body.rows)
-  if (origin.kind === 'crawl') {
-    const rows = withColumns(body.rows, origin.columns)
-    const skipped = withColumns(table.skipped, origin.columns)
-    return readSessions({ ...body, header: CRAWLED, rows, isCrawled: true }, { ...table, skipped }, path)
+/**
+ * Sessions that overlap become one, because several observers may have seen the node. A censored session is
+ * also merged with the next one, because nobody has seen the node leave in between.
+ */
+function merged(periods: readonly Period[]): Session[] {
+  const all: Period[] = []
+  for (const period of periods.toSorted((a, b) => a.from - b.from)) {
+    const last = all.at(-1)
+    if (last === undefined || period.from >= last.to) all.push(period)
+    else if (period.from > last.seenUntil) all[all.length - 1] = { ...period, from: last.from }
+    else {
+      const seenUntil = Math.max(last.seenUntil, period.seenUntil)
+      all[all.length - 1] = { ...last, to: Math.max(last.to, period.to), seenUntil }
+    }
   }
-  if (origin.kind === 'incomplete crawl')
-    warn?.(
-      `The trace ${path} looks like the sessions of a crawl, but lacks the column ${origin.lacking}. So a pause of the crawler counts as the departure of all nodes.`
-    )
-  const whole = orRefusal(() => readSessions(body, table, path))
-  const part = orRefusal(() => readSessions(unambiguousPartOf(table), table, path))
-  if (part instanceof RangeError) {
-    if (whole instanceof RangeError) throw whole
-    return whole
-  }
-  if (whole instanceof RangeError) {
-    warn?.(
-      `The trace ${path} is read as ${part.description}, without its comments and further columns: ${whole.message}`
-    )
-    return part
-  }
-  if (!isDeepStrictEqual(whole.sessions, part.sessions))
-    warn?.(
-      `Because of a comment or the name of a column, the trace ${path} is read as ${whole.description}, and not as ${part.description}. To settle this, begin its header with names such as node,start_s,end_s, and mark open sessions in a column called censored.`
-    )
-  return whole
-}
-
-function orRefusal<T>(read: () => T): T | RangeError {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof RangeError) return error
-    throw error
-  }
+  return all
 }
 
 // ── what the user is told ──
 
-function summaryOf({ sessions, names, description, doubts }: Reading, errorRows: number): string {
+function summaryOf(
+  sessions: readonly Session[][],
+  skippedRows: number,
+  { node, start, end }: Columns
+): string {
   const all = sessions.flat()
   const endMs = all.reduce((latest, { from, to }) => Math.max(latest, Number.isFinite(to) ? to : from), 0)
-  const skippedRows = errorRows + doubts.commentedRows.length + doubts.emptySessions
   const skipped = skippedRows > 0 ? `, ${counted(skippedRows, 'row')} skipped` : ''
   const endless = all.filter(({ to }) => !Number.isFinite(to)).length
   const open = endless > 0 ? `, ${endless.toLocaleString('en-US')} without an end` : ''
-  return `${counted(all.length, 'session')} of ${counted(names.length, 'node')} in ${showDuration(endMs)}${open}${skipped}; read as ${description}`
+  const source = `read from the columns ${node.at + 1}, ${start.at + 1} and ${end.at + 1}`
+  return `${counted(all.length, 'session')} of ${counted(sessions.length, 'node')} in ${showDuration(endMs)}${open}${skipped}; ${source}`
 }
 
-function warnOfDoubts({ names, rowCount, doubts }: Reading, path: string, warn: Warn): void {
-  const { emptySessions, commentedRows, lostEnds, roundedTime, damagedDate, returningNodes } = doubts
-  if (emptySessions > MAX_MISSING * rowCount)
-    warn?.(
-      `In the trace ${path}, ${emptySessions} of the ${rowCount} sessions are skipped because they have no length.`
-    )
-  if (commentedRows[0] !== undefined)
-    warn?.(
-      `In the trace ${path}, rows that look like sessions are skipped because they begin with # (${commentedRows.length}, the first in line ${commentedRows[0].number}). To replay them, remove the # or move its column to the right.`
-    )
-  if (lostEnds > 0)
-    warn?.(
-      `In the trace ${path}, ${lostEnds} of the ${rowCount} sessions never end because their end is #N/A.`
-    )
-  if (roundedTime !== undefined)
-    warn?.(
-      `The trace ${path} seems to have rounded Unix times, such as ${roundedTime}, so sessions may have the wrong length or be skipped. Save the times with all their digits.`
-    )
-  if (damagedDate !== undefined)
-    warn?.(
-      `The trace ${path} has damaged dates, such as '${damagedDate.cell}', which is read as ${new Date(damagedDate.ms).toISOString()}.`
-    )
-  if (returningNodes > 0)
-    warn?.(
-      `In the trace ${path}, ${returningNodes} of the nodes return after a censored session, which therefore continues with their next one.`
-    )
+/** What may be a mistake in the file. @param byNode the periods that have a length */
+function* doubtsOf(
+  periods: readonly Period[],
+  byNode: ReadonlyMap<string, Period[]>,
+  { state, startKnown }: Columns
+): Generator<string> {
+  const empty = periods.filter(({ from, to }) => to === from).length
+  if (empty > MAX_MISSING * periods.length)
+    yield `${empty} of the ${periods.length} sessions are skipped because they have no length.`
+
+  const lacksCrawlColumn =
+    startKnown === undefined ? periods.some(({ isLost }) => isLost) : state === undefined
+  if (lacksCrawlColumn)
+    yield `a pause of the crawler counts as the departure of all nodes, because the column ${state ? 'start_known' : 'state'} is missing.`
+
+  const returning = [...byNode.values()].filter(leavesAfterOpenSession).length
+  if (returning > 0)
+    yield `${returning} of the nodes return after a censored session, which therefore continues with their next one.`
+
   // Peer ids depend on their letter case, so similar names cannot be joined.
-  const spellings = Map.groupBy(names, (name) => name.toLowerCase().replace(/\.$/, ''))
+  const spellings = Map.groupBy(byNode.keys(), (name) => name.toLowerCase().replace(/\.$/, ''))
   const similar = spellings.values().find(({ length }) => length > 1)
   if (similar !== undefined)
-    warn?.(
-      `In the trace ${path}, '${similar[0]}' and '${similar[1]}' count as two nodes. If they are one, spell them alike.`
-    )
+    yield `'${similar[0]}' and '${similar[1]}' count as two nodes. If they are one, spell them alike.`
+}
+
+function leavesAfterOpenSession(periods: readonly Period[]): boolean {
+  const opened = periods.reduce(
+    (least, { from, to }) => (to === Infinity ? Math.min(least, from) : least),
+    Infinity
+  )
+  return opened < Infinity && merged(periods).some(({ to }) => to < Infinity && to > opened)
 }

@@ -15,7 +15,7 @@ import { steadyMs, wallMs } from '@halley/clock'
 import type { Mutable } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
-import type { DataSummary } from '../overlay/data-log.ts'
+import type { DataSummary } from '../overlay/data-file.ts'
 import {
   type LookupRow,
   type NodeRow,

@@ -1,38 +1,22 @@
-// Reads a date as spreadsheets, databases and pandas write it. `Date.parse` would use this machine's time zone, accept the 30th of February,
-// and guess whether the day or the month comes first.
-import { plainText } from './numbers.ts'
+// Reads a date as spreadsheets and databases write it. `Date.parse` would use this machine's time zone, accept
+// the 30th of February, and guess whether the day or the month comes first.
 
 /** Which comes first in 01/02/2024. */
 export type DateOrder = 'day' | 'month'
 
-export interface WrittenDate {
-  /** Whole milliseconds since 1970 for each order, or NaN if there is no such date. A leading year or a month's name makes both the same. */
-  readonly ms: Readonly<Record<DateOrder, number>>
-  /** The remaining fraction of a millisecond. */
-  readonly fractionMs: number
-  /** By convention, the day is first in 1.2.2024. */
+interface WrittenDate {
+  /** Milliseconds since 1970 in each order, if there is such a date. A leading year or a month's name fixes it. */
+  readonly ms: Readonly<Record<DateOrder, number | undefined>>
   readonly hasDots: boolean
-  /** A year of two digits is taken to be from 1970 to 2069. */
+  /** A year of two digits is from 1970 to 2069. */
   readonly hasShortYear: boolean
 }
 
-/** The English names, and those of other languages that have the same abbreviation. Any beginning of three letters or more will do. */
-const MONTHS = [
-  'january januari janvier janeiro',
-  'february februari febrero febbraio',
-  'march mars marzo marts maret marca',
-  'aprile',
-  'mayo',
-  'june junio junho',
-  'july julio julho',
-  'augustus augusti',
-  'september septembre septiembre',
-  'october octobre octubre octombrie',
-  'november novembre noviembre novembro',
-  'december decembre decembrie'
-].map((names) => names.split(' '))
+const MONTHS = 'january february march april may june july august september october november december'.split(
+  ' '
+)
 
-/** Three parts and the rest: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`. It also captures the first separator. */
+/** Three parts and the time: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`. Captures the first separator. */
 const DAY = /^([a-z]{3,}|\d{4}|\d\d?)([-/. ]) ?([a-z]{3,}|\d\d?)[-/., ] ?(\d{4}|\d\d?)(?:(?:t|,? )(.+))?$/
 const TIME =
   /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap])m)?(?: ?([-+])(\d\d):?(\d\d)?)?(?: ?(?:z|utc|gmt))?$/
@@ -40,62 +24,45 @@ const DAY_MS = 86_400_000
 
 /** Undefined if the cell does not look like a date. A time without a zone is in UTC. */
 export function parseDate(cell: string): WrittenDate | undefined {
-  const text = plainText(cell).toLowerCase().replace(/\s+/g, ' ')
+  const text = cell.toLowerCase().replace(/\s+/g, ' ')
   const [, first, separator, second = '', third = '', clock = '0:00'] = DAY.exec(text) ?? []
   if (first === undefined) return undefined
-  const time = parseTime(clock)
-  if (time === undefined) return undefined
-  const at = (year: string, month: string, day: string) => midnightOf(year, month, day) + time.ms
   const isYearFirst = /^\d{4}$/.test(first)
-  const form = {
-    fractionMs: time.fractionMs,
-    hasDots: separator === '.',
-    hasShortYear: !isYearFirst && third.length === 2
+  if (!isYearFirst && third.length === 1) return undefined
+  const at = (year: string, month: string, day: string) => {
+    const ms = midnightOf(year, month, day) + timeOf(clock)
+    return Number.isNaN(ms) ? undefined : ms
   }
-  const unambiguous = (ms: number) => ({ ...form, ms: { day: ms, month: ms } })
-  if (isYearFirst) return unambiguous(at(first, second, third))
-  if (third.length === 1) return undefined
-  if (monthNamed(first) !== undefined) return unambiguous(at(third, first, second))
-  if (monthNamed(second) !== undefined) return unambiguous(at(third, second, first))
-  if (/\D/.test(first + second)) return undefined
+  const form = { hasDots: separator === '.', hasShortYear: !isYearFirst && third.length === 2 }
+  const fixed = (ms: number | undefined) => ({ ...form, ms: { day: ms, month: ms } })
+  if (isYearFirst) return fixed(at(first, second, third))
+  if (/\D/.test(first)) return fixed(at(third, first, second))
+  if (/\D/.test(second)) return fixed(at(third, second, first))
   return { ...form, ms: { day: at(third, second, first), month: at(third, first, second) } }
 }
 
-/** The only order in which a date such as 1/31/2024 exists. A date with dots tells nothing about the others in its column. */
-export function onlyOrderOf({ ms, hasDots }: WrittenDate): DateOrder | undefined {
-  if (hasDots || Number.isNaN(ms.day) === Number.isNaN(ms.month)) return undefined
-  return Number.isNaN(ms.day) ? 'month' : 'day'
-}
-
-/** From 1 to 12. */
-function monthNamed(word: string): number | undefined {
-  const at = MONTHS.findIndex((names) => names.some((name) => name.startsWith(word)))
-  return at < 0 ? undefined : at + 1
-}
-
-/** NaN if there is no such day. */
+/** NaN if there is no such day. @param month its number, or the beginning of its name */
 function midnightOf(year: string, month: string, day: string): number {
   const century = Number(year) < 70 ? '20' : '19'
-  const monthIndex = (Number(month) || (monthNamed(month) ?? 0)) - 1
+  const monthIndex = /\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month))
   const date = new Date(0)
   date.setUTCFullYear(Number(year.padStart(4, century)), monthIndex, Number(day))
   // JavaScript turns February 30 into a day in March.
   return date.getUTCMonth() === monthIndex && date.getUTCDate() === Number(day) ? date.getTime() : Number.NaN
 }
 
-/** `ms` counts from midnight in UTC, and is NaN if there is no such time. */
-function parseTime(text: string): { readonly ms: number; readonly fractionMs: number } | undefined {
+/** The milliseconds since midnight in UTC, or NaN if there is no such time. */
+function timeOf(text: string): number {
   const [, hour, minutes, seconds = '0', fraction = '', half, sign, zoneHours = '0', zoneMinutes = '0'] =
     TIME.exec(text) ?? []
-  if (hour === undefined) return undefined
   const wholeSeconds = 3_600 * hourOfDay(Number(hour), half) + 60 * Number(minutes) + Number(seconds)
   const localMs = 1_000 * wholeSeconds + Number(fraction.padEnd(3, '0').slice(0, 3))
   const zoneMs = 60_000 * (60 * Number(zoneHours) + Number(zoneMinutes))
   // ISO 8601 allows 24:00, and a leap second.
   const isTime = localMs <= DAY_MS && Number(minutes) < 60 && Number(seconds) <= 60
   const isZone = zoneMs < DAY_MS && Number(zoneMinutes) < 60
-  const utcMs = sign === '-' ? localMs + zoneMs : localMs - zoneMs
-  return { ms: isTime && isZone ? utcMs : Number.NaN, fractionMs: Number(`0.${fraction.slice(3)}`) }
+  if (!isTime || !isZone) return Number.NaN
+  return sign === '-' ? localMs + zoneMs : localMs - zoneMs
 }
 
 /** Some programs write 13:00 PM, which has only one meaning. @param half `a` or `p` */

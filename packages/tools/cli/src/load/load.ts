@@ -91,7 +91,7 @@ async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<
   // The first part of an audience is the cluster's id.
   const cluster = audience?.[0]?.split('.')[0]
   // A token for visitors may call methods, and not list classes.
-  const list = await retries.get<ClassList>('/v1/classes').catch(unless('RIGHT_MISSING', 'ROUTE_UNKNOWN'))
+  const list = await retries.get<ClassList>('/v1/classes').catch(unless('RIGHT_MISSING'))
   const since = list?.classes.find((one) => one.name === name)?.firstVersion
   return digestOf([cluster, name, method, ...(since ? [since] : [])]).slice(0, 8)
 }

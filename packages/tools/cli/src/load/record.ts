@@ -1,5 +1,5 @@
-// What the CSV and JSON readers of `halley call --each` have in common: a record, its types and largest size, and errors that name its line.
-
+// What the CSV and JSON readers of `halley call --each` have in common: a record, its types, and errors that
+// name its line.
 import { CliError, exactJson } from '@halley/cli-kit'
 import { ModelError, type Value } from '@halley/model'
 
@@ -7,6 +7,12 @@ export interface FileRecord {
   /** The line in which it begins. */
   readonly line: number
   readonly fields: Readonly<Record<string, Value>>
+}
+
+/** The text of a file, with \n as its line end. Its beginning has been read. */
+export interface Text {
+  readonly head: string
+  readonly rest: AsyncGenerator<string, void>
 }
 
 export const COLUMN_TYPES = [
@@ -24,9 +30,6 @@ export const COLUMN_TYPES = [
 export type ColumnType = (typeof COLUMN_TYPES)[number]
 
 export type ColumnTypes = ReadonlyMap<string, ColumnType>
-
-/** More than the arguments of a call may take. Without a limit, one missing quote would draw the whole file into memory. */
-export const RECORD_CHARACTERS = 1_000_000
 
 export function atLine(line: number, why: string): CliError {
   return new CliError('FILE_INVALID', `line ${line}: ${why}`, { line })

@@ -1,0 +1,242 @@
+// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet): they may lack a
+// header, have comments and be separated by spaces, and their numbers are times with a unit.
+import { readFileSync } from 'node:fs'
+import { decodeText, NOT_UTF8 } from '@halley/model'
+import { readTime } from '../experiment/quantities.ts'
+import { plainNumber } from '../spreadsheet/numbers.ts'
+import {
+  cellsOf,
+  findHeader,
+  headOf,
+  type Row,
+  readRows,
+  SEPARATORS,
+  type Start,
+  TableError
+} from '../spreadsheet/table.ts'
+import { CellError, numberColumn } from '../spreadsheet/values.ts'
+
+export interface DataLog {
+  /** Reports why the results cannot be trusted. */
+  readonly warn?: ((text: string) => void) | undefined
+  /** Reports what was taken from a file. */
+  readonly read?: ((summary: DataSummary) => void) | undefined
+}
+
+export interface DataSummary {
+  /** Which of the run's files it is. A path would be wrong once the results have been moved. */
+  readonly of: 'latency' | 'churn'
+  /** One line, such as `12 hosts and 66 of their 66 pairs`. */
+  readonly text: string
+}
+
+type Cells = Row['cells']
+
+/** How to recognize the table of a kind of file. */
+export interface Shape {
+  isHeader(cells: Cells): boolean
+  /** Whether the cells may be a row of a table without a header. */
+  isRow(cells: Cells): boolean
+  /** What to write, if no line is either. */
+  readonly advice: string
+}
+
+export interface DataTable {
+  /** A header need not fit the shape: any line of text counts that is as wide as the rows below it. */
+  readonly start: Start
+  /** The lines above it. */
+  readonly titles: readonly string[]
+  readonly rows: readonly Row[]
+}
+
+/** A run warns if a file lacks more than this share of its data. */
+export const MAX_MISSING = 0.1
+/** A matrix of this many hosts takes 400 MB. */
+export const MAX_HOSTS = 10_000
+
+/** Cells with which people and programs say that there is no value. */
+export const MISSING = /^(?:|-|-1(?:[.,]0*)?|na[nt]|n\/?a|null|none|inf(?:inity)?)$/i
+
+/** The result of a failed formula, such as `#REF!`, `#NAME?` or `#N/A`, in any language. */
+const FORMULA_ERROR = /^#(?:\S+[!?]|\p{Lu}\/\p{Lu}|NV)$/u
+const SUMMARY = /^(?:(?:grand )?totals?|sum|average|mean|median):?$/i
+/** A number, and perhaps a unit. */
+const QUANTITY = /^([^:\p{L}]*\d(?:[eE][-+]?\d+)?) ?(\p{L}*)$/u
+/** Finds the unit in `Times (s)`, `in seconds` and `rtt_s`, but not in `host(s)` or `every 5 seconds`. */
+const UNIT_IN_TITLE = /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?|times?)\W{1,3})\p{L}+/giu
+
+/** Finds the table in a file, and gives it to `read`. @throws RangeError, which names the file */
+export function readDataFile<T>(path: string, shape: Shape, log: DataLog, read: (table: DataTable) => T): T {
+  const text = decodeText(readFileSync(path))?.replace(/\r\n?/g, '\n')
+  if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
+  try {
+    const start = findStart(text, shape)
+    if (start.cells.length > MAX_HOSTS + 1)
+      throw new TableError(
+        start.line,
+        `the row has ${start.cells.length} cells; allowed are ${MAX_HOSTS} hosts`
+      )
+    const all = readRows(text, start, isComment)
+    for (const row of all) checkQuotes(row, start)
+    const hidden = all.filter(
+      (row) => isComment(row) && row.cells.length === start.cells.length && hasNumber(row)
+    )
+    if (hidden[0] !== undefined)
+      log.warn?.(
+        `In ${path}, lines that look like rows are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].line}).`
+      )
+    const rows = all.filter((row) => !isComment(row))
+    if (rows.length === 0) throw new TableError(start.line, 'no rows follow the header')
+    return read({ start, titles: headOf(text).slice(0, start.line - 1), rows })
+  } catch (error) {
+    throw error instanceof TableError ? new RangeError(`${path}:${error.line}: ${error.message}`) : error
+  }
+}
+
+function isComment({ cells: [first = ''] }: Pick<Row, 'cells'>): boolean {
+  return first.startsWith('#') && !FORMULA_ERROR.test(first)
+}
+
+function hasNumber({ cells }: Row): boolean {
+  return cells.slice(1).some((cell) => /^\d/.test(cell))
+}
+
+/** Two stray quotes, such as ditto marks, make one cell of the rows between them. @throws TableError */
+function checkQuotes({ line, cells }: Row, start: Start): void {
+  if (cells.some((cell) => cell.includes('\n') && cell.split(start.separator).length >= start.cells.length))
+    throw new TableError(line, 'a quote encloses the next row; remove it')
+}
+
+/** @throws TableError */
+function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
+  const fits = (cells: Cells) =>
+    !isComment({ cells }) && !/[;\t]/.test(cells.slice(0, 2).join()) && isRow(cells)
+  const header = findHeader(text, (cells) => !isComment({ cells }) && isHeader(cells))
+  if (header !== undefined) {
+    // Sorting a sheet may move its header down.
+    const above = cellsOf(headOf(text)[header.line - 2] ?? '', header.separator) ?? []
+    if (above.length === header.cells.length && above.filter(Boolean).length > 2 && fits(above))
+      throw new TableError(
+        header.line - 1,
+        `this looks like a row, but the header is in line ${header.line}; move it up`
+      )
+    return header
+  }
+
+  // Otherwise the last row of the head shows the separator, because the first lines may be titles.
+  const lines = headOf(text)
+  const rowIn = (line: string) => findHeader(line, fits, [...SEPARATORS, ' '])
+  const { separator, cells: sample } = rowIn(lines.findLast(rowIn) ?? '') ?? { separator: ' ', cells: [] }
+  // NumPy writes the header as a comment.
+  const commented = findHeader(lines.join('\n').replace(/^# */gm, ''), isHeader, [separator])
+  if (commented !== undefined) return commented
+
+  for (const [at, line] of lines.entries()) {
+    // A row may continue in the next line.
+    const cells = cellsOf(line, separator) ?? line.split(separator)
+    const names = cells.filter(Boolean).length
+    const isWide = cells.length === sample.length && names >= (cells[0] === '' ? 2 : 3)
+    if (fits(cells) || (isWide && !isComment({ cells })))
+      return { line: at + 1, cells, separator, isHeader: !fits(cells) }
+  }
+  throw new TableError(1, `no table begins in the first lines; ${advice}`)
+}
+
+// ── columns ──
+
+/** A column, and the milliseconds of the unit that its name ends with. */
+export interface Named {
+  readonly at: number
+  readonly unitMs?: number | undefined
+}
+
+/** The columns that have one of these names, whatever their letter case and punctuation. A unit may follow. */
+export function columnsNamed(header: Cells, names: readonly string[]): Named[] {
+  const letters = (name: string) => name.toLowerCase().replace(/[^\p{L}\d]/gu, '')
+  return header.map(letters).flatMap((cell, at) => {
+    const name = names.map(letters).find((one) => cell.startsWith(one))
+    if (name === undefined) return []
+    const unitMs = unitOf(cell.slice(name.length))
+    return cell === name || unitMs !== undefined ? [{ at, unitMs }] : []
+  })
+}
+
+/** The only column with one of these names, if there is one. @throws TableError */
+export function columnNamed({ line, cells }: Row, names: readonly string[]): Named | undefined {
+  const [column, second] = columnsNamed(cells, names)
+  if (column === undefined || second === undefined) return column
+  throw new TableError(line, `'${cells[column.at]}' and '${cells[second.at]}' mean the same; rename one`)
+}
+
+/** The milliseconds of a unit such as `s` or `hours`. */
+export function unitOf(word: string): number | undefined {
+  const outcome = readTime(`1 ${word}`)
+  return 'value' in outcome ? outcome.value : undefined
+}
+
+/**
+ * Refuses a title that names another unit than the one in which the numbers below it would be read.
+ * @param example a header that names a unit
+ * @throws TableError
+ */
+export function checkTitles({ titles }: DataTable, unitMs: number, example: string): void {
+  for (const [at, title] of titles.entries()) {
+    const words = title.match(UNIT_IN_TITLE) ?? []
+    const word = words.find((one) => one !== 'US' && (unitOf(one) ?? unitMs) !== unitMs)
+    if (word !== undefined)
+      throw new TableError(
+        at + 1,
+        `a title names the unit '${word}', but only a header can do that, as in ${example}; add it there, or reword the title`
+      )
+  }
+}
+
+// ── cells ──
+
+/** Whether the cell is a number in some notation, with or without a unit. */
+export function isQuantity(cell = ''): boolean {
+  const [, digits = '', unit = ''] = QUANTITY.exec(cell) ?? []
+  const isNumber = (plainNumber(digits, 'point') ?? plainNumber(digits, 'comma')) !== undefined
+  return isNumber && (unit === '' || unitOf(unit) !== undefined)
+}
+
+/**
+ * A function that reads a number into milliseconds, or throws CellError. A cell's own unit precedes `unitMs`.
+ * @param cells all that it will be given. They show the decimal mark
+ */
+export function timeReader({ start }: DataTable, cells: IteratorObject<string>) {
+  const numbers = numberColumn(start.separator)
+  cells.some(
+    (cell) => /[.,]/.test(cell) && !MISSING.test(cell) && numbers.learn(QUANTITY.exec(cell)?.[1] ?? '')
+  )
+  return (cell: string, unitMs: number): number => {
+    const [, digits = '', unit = ''] = QUANTITY.exec(cell) ?? []
+    const factor = unit === '' ? unitMs : unitOf(unit)
+    if (digits === '' || factor === undefined) throw new CellError('is no time such as 90 or 1.5 s')
+    return Number(numbers.read(digits)) * factor
+  }
+}
+
+/** Reads one cell of a row. @throws TableError, if `read` throws CellError */
+export function readCell<T>({ line, cells }: Row, at: number, read: (cell: string) => T): T {
+  const cell = cells[at] ?? ''
+  try {
+    if (FORMULA_ERROR.test(cell)) throw new CellError('is a failed formula; correct it, or remove the row')
+    return read(cell)
+  } catch (error) {
+    if (!(error instanceof CellError)) throw error
+    throw new TableError(line, `'${cell.slice(0, 100)}' in column ${at + 1} ${error.message}`)
+  }
+}
+
+/** The name of a node or a host. @throws CellError */
+export function nameIn(cell: string): string {
+  if (cell === '') throw new CellError('is empty; write a name')
+  if (SUMMARY.test(cell)) throw new CellError('looks like the label of a total; remove its row')
+  return cell
+}
+
+/** `1 host`, `1,740 hosts` */
+export function counted(count: number, thing: string): string {
+  return `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
+}
