@@ -71,7 +71,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],
   ['@halley/model/problems', 'packages/dht/model/src/problems.ts'],
   // It loads a library of elliptic curves, which most users of the model do not need.
-  ['@halley/model/small-order', 'packages/dht/model/src/small-order.ts'],
+  ['@halley/model/small-order', 'packages/dht/model/src/old-data/small-order.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
   // A node loads it when it first joins a topic.
   ['@halley/network/channels', 'packages/dht/network/src/libp2p/channels.ts'],

@@ -40,6 +40,7 @@ const SLOW: readonly string[] = [
   'packages/dht/network/test/{lanes,overlay,udp-socket}.test.ts',
   'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
   'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
+  'packages/applications/servers/test/released/*.test.ts',
   'packages/measuring/simulator/test/{at-rest,checkers,determinism,free-keys,groups,kept,long-absence,long-turns}.test.ts',
   'packages/measuring/simulator/test/{moves,mutations,plan-text,rolling-quorum,seeds,shrink,stalls,visitors}.test.ts',
   'packages/dht/storage/test/{lmdb,log,logged,memory}.test.ts',

@@ -50,6 +50,15 @@ describe('encodeValue and decodeValue', () => {
     }
   })
 
+  it('a Map of indefinite length is read, unless it is no map or lacks a value', () => {
+    const read = (hex: string) => decodeValue(Buffer.from(`d90103${hex}`, 'hex'))
+    const keys = [new Uint8Array(), new Uint8Array(), Uint8Array.of(7)]
+    assert.deepEqual(read('bf40014002410703ff'), new Map(keys.map((key, at) => [key, at + 1])))
+    for (const hex of ['bf010203ff', '8101', '820102', 'bf01020103ff', 'bf01f7ff'])
+      assert.throws(() => read(hex), { code: 'VALUE_INVALID' }, hex)
+    assert.throws(() => read('810102'), { message: /made of a map/ })
+  })
+
   it('dates, maps and sets have their registered tags', () => {
     const hex = (value: unknown) => Buffer.from(encodeValue(value)).toString('hex')
     // The first two are examples of RFC 8949.

@@ -6,7 +6,7 @@
 //   258    a Set, as an array in its order
 //   259    a Map, as a map in its order. Objects are compared by identity, so two of its keys may have the same bytes
 
-import { decode } from 'cborg'
+import { decode, Token, Tokenizer, Type } from 'cborg'
 import { ModelError } from '../errors.ts'
 import { PLAIN_VALUE_BYTES, VALUE_BYTES, VALUE_DEPTH } from '../limits.ts'
 import { CBOR_TAG, timeAt } from './cbor.ts'
@@ -102,7 +102,7 @@ function refuse(value: unknown, what: string): never {
 function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string): Value {
   let value: unknown
   try {
-    value = decode(bytes, decodingWith(build))
+    value = decode(bytes, { ...decodingWith(build), tokenizer: tokensOf(bytes) })
   } catch (error) {
     // Any error, also a RangeError because of deep nesting, means that the bytes are malformed.
     throw new ModelError('VALUE_INVALID', `${what} is not well-formed CBOR: ${(error as Error).message}`)
@@ -152,8 +152,27 @@ function check(value: unknown, path: string, depth: number): void {
   }
 }
 
+/** Presents the content of a Map as an array of keys and values, because cborg would hash the keys (collections.ts). */
+function tokensOf(bytes: EncodedValue): Pick<Tokenizer, 'done' | 'next' | 'pos'> {
+  // The tokenizer takes slices, and those of a Buffer would share its memory.
+  const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+  const tokens = new Tokenizer(plain, { allowBigInt: true, allowIndefinite: true, allowUndefined: false })
+  let followsMapTag = false
+  return {
+    done: () => tokens.done(),
+    pos: () => tokens.pos(),
+    next() {
+      const token = tokens.next()
+      const isContent = followsMapTag
+      followsMapTag = token.type === Type.tag && token.value === CBOR_TAG.map
+      if (!isContent) return token
+      if (token.type !== Type.map) throw new Error('a Map must be made of a map')
+      return new Token(Type.array, 2 * token.value)
+    }
+  }
+}
+
 const decodingWith = (build: CollectionBuilder) => ({
-  allowUndefined: false,
   rejectDuplicateMapKeys: true,
   tags: {
     2: (inner: () => unknown) => fromBytes(inner()),
@@ -164,9 +183,10 @@ const decodingWith = (build: CollectionBuilder) => ({
       if (!Array.isArray(members)) throw new Error('a Set must be made of an array')
       return withoutRepeats(build(members.map(distinct), false))
     },
-    [CBOR_TAG.map]: (inner: { entries(): Iterable<[unknown, unknown]> }) => {
-      const items = ([...inner.entries()] as [Value, Value][]).flatMap(([key, item]) => [distinct(key), item])
-      return withoutRepeats(build(items, true))
+    [CBOR_TAG.map]: (inner: () => unknown) => {
+      const items = inner() as Value[]
+      if (items.length % 2 === 1) throw new Error('a Map has a key without a value')
+      return withoutRepeats(build(items.map(distinct), true))
     }
   }
 })
