@@ -1,7 +1,9 @@
 // `topics.join` between laptops behind routers.
 //
-//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay. The server may run that checkout of the previous release
+//   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay
 //   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number, and then a relay
+//
+// With FOLDER, the server runs that checkout of the previous release.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,6 @@
-// A storm: a simulated cluster of slow nodes serves a steady load, a trigger disturbs it for a while, and the load continues. Requests arrive whether or
-// not earlier ones were answered. The result depends only on the settings.
+// A storm: a simulated cluster of slow nodes serves a steady load, a trigger disturbs it for a while, and the
+// load continues. Requests arrive whether or not earlier ones were answered. The result depends only on the
+// settings.
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { NODE_DEFAULTS, Node } from '@halley/cores'

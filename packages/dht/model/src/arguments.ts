@@ -17,7 +17,10 @@ export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
   return args.map((arg) => (!isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)))
 }
 
-/** The arguments for stored classes that know no marks: trailing undefined arguments are omitted, and the other undefined ones become null. */
+/**
+ * The arguments for stored classes that know no marks: trailing undefined arguments are omitted, and the
+ * other undefined ones become null.
+ */
 export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
   return Array.from(args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1), (arg) => arg ?? null)
 }

@@ -96,7 +96,10 @@ export function isPublicKey(text: unknown): text is string {
 const SMALL_ORDER =
   /^(?:A[AQ]A{38}|7[Pfv]_{38}|JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T|xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5Ks)/
 
-/** Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are valid (old-data/small-order.ts). */
+/**
+ * Whether anybody can sign for this public key. RFC 8032 permits such keys, so their signatures are valid
+ * (old-data/small-order.ts).
+ */
 export function isWeakKey(publicKey: string): boolean {
   return SMALL_ORDER.test(publicKey)
 }

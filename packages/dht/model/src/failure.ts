@@ -114,8 +114,8 @@ export const FAILURES = {
     advice: 'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
-    means: 'the node runs a [version](../../CHANGELOG.md) without rooms',
-    advice: 'Update that node. `halley peers` shows the versions.'
+    means: 'the node was assembled without rooms',
+    advice: 'Use a node that `createNode` or the command line has started.'
   },
   // ordered objects
   NO_MAJORITY: {
@@ -131,7 +131,7 @@ export const FAILURES = {
   },
   ORDERED_UNSUPPORTED: {
     means:
-      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica; or a node is too old for the request',
+      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
     advice: 'The message names the alternative. Or keep the object among the always-writable ones.'
   },
   ROWS_UNAVAILABLE: {
@@ -176,9 +176,8 @@ export const FAILURES = {
     advice: '`halley class status` shows the progress of the build and the upgrades.'
   },
   INDEX_UNSUPPORTED: {
-    means:
-      'a member of the cluster runs a [version](../operate/upgrading.md) without indexes, or without unique ones and filters',
-    advice: 'Update all nodes.'
+    means: 'the node was assembled without indexes',
+    advice: 'Use a node that `createNode` or the command line has started.'
   },
   // messages and webhooks
   SEND_INVALID: {
@@ -376,8 +375,9 @@ export function isTemporary(code: string): boolean {
 }
 
 /**
- * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would have to run or to change the
- * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code.
+ * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would
+ * have to run or to change the object. Two coordinators that run handlers at the same time would not see each
+ * other's changes. Clients never get this code.
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 

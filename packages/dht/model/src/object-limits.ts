@@ -64,7 +64,8 @@ export function deployedSandboxLimits(limits: ObjectLimits) {
 
 /** A private cluster's classes may have 4 MiB, so these are four times LARGE_CODE_LIMITS, with a handler's instructions. Some 5,000 nested calls. */
 const DEPLOYED_CODE_LIMITS = {
-  // The extra CODE_BYTES are for the current upgrade code, which a node adds to a stored bundle that lacks it.
+  // The extra CODE_BYTES are for the current upgrade code, which a node adds to a stored bundle that lacks
+  // it.
   sourceBytes: DEPLOYED_CLASS_BYTES + CODE_BYTES,
   loadInstructions: 200_000_000,
   loadSteps: 400_000_000,

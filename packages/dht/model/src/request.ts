@@ -155,8 +155,8 @@ export interface GetRequest extends Extensible {
 }
 
 /**
- * A call of a method of a class. It is answered with a GetResponse, whose reply is the result. Between nodes, and in a user's proof, it has
- * the form of a get with a payload.
+ * A call of a method of a class. It is answered with a GetResponse, whose reply is the result. Between nodes,
+ * and in a user's proof, it has the form of a get with a payload.
  */
 export interface CallRequest extends Extensible {
   readonly op: 'call'

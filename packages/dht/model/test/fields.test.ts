@@ -1,4 +1,4 @@
-// Tagged fields between a release that declares them and an earlier one that does not.
+// Tagged fields between a reader that declares them and one that does not.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

@@ -91,8 +91,9 @@ export function requireListenable(address: Multiaddr, transports: readonly Trans
 }
 
 /**
- * Returns the addresses that a transport can dial. An undialable address is tolerated if the same peer also has a dialable one, because a node may list
- * transports that only it has. It is then left out, unless it has a /tcp port: such an address stays, and its dial fails.
+ * Returns the addresses that a transport can dial. An undialable address is tolerated if the same peer also
+ * has a dialable one, because a node may list transports that only it has. It is then left out, unless it has
+ * a /tcp port: such an address stays, and its dial fails.
  * @throws NetworkError BAD_MULTIADDR for any other address
  */
 export function requireDialable(

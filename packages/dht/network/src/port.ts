@@ -116,7 +116,10 @@ export interface PeerView {
 }
 
 export interface ClusterView {
-  /** Undefined until the node has met others, or has given up waiting for them. `none`: its data folders have no id. */
+  /**
+   * Undefined until the node has met others, or has given up waiting for them. `none`: its data folders have
+   * no id.
+   */
   readonly id?: string
   /** The name of the cluster, if it has one. */
   readonly name?: string

@@ -3,8 +3,8 @@
 // A stalled node leaves coordinating, timers and the leadership of Raft groups to a replica that is not stalled. If there is none, it continues as before.
 // No write is failed because of a stall, so one that completes late is an ordinary slow write.
 //
-// A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A notice is a `failed` message with the id 0, which
-// no RPC has.
+// A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A notice is
+// a `failed` message with the id 0, which no RPC has.
 import { type Failure, LruMap, type Message, type Millis, type NodeId, type StalledPart } from '@halley/model'
 
 /** Worst first: without its disk a node cannot even vote. A slow disk is no stall, and is reported only so that every node can name it. */

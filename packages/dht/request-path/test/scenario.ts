@@ -4,7 +4,8 @@
 //   > coordinated 1 ok        this node has served it
 //   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this node's own request 5
 //
-// If a scenario does not load a copy, the origin sends none with its request. That keeps those about other things short.
+// If a scenario does not load a copy, the origin sends none with its request. That keeps those about other
+// things short.
 import type { ClientRequest, Message } from '@halley/model'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import {

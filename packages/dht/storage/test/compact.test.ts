@@ -225,7 +225,7 @@ describe('the first commit to a compacted copy may free many pages', () => {
       await checkAndClose(await openLmdbStorage({ folder, nodeId: 'us' }))
     }))
 
-  it('in a folder that an earlier version has compacted without a commit', () =>
+  it('in a folder that was compacted without a commit', () =>
     withFolder(async (temporary) => {
       const storage = await changed(join(temporary, 'running'))
       const folder = asKilled(join(temporary, 'running'), 'killed')

@@ -1,4 +1,4 @@
-// Earlier versions would drop records that name their code by its hash, or have tagged fields, as damaged. The format number keeps them from opening the database.
+// The format number rises once records may name their code by its hash, or have tagged fields.
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'

@@ -30,7 +30,6 @@ import {
   type Millis,
   type Mutable,
   type NodeId,
-  OWN_LEVEL,
   type PutRequest,
   REPLICAS,
   SHARED_CODE_CHARACTERS
@@ -139,8 +138,6 @@ export interface Simulation {
   question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows that they were created. */
   groups(node: NodeId): number | undefined
-  /** The highest protocol level that all members read, as the node sees it. */
-  readByAll(node: NodeId): number
   /** Whether the node runs, and considers that peer to be up. */
   reaches(node: NodeId, peer: NodeId): boolean
   /** Lets time pass, or ends earlier if `stop` returns true. */
@@ -322,8 +319,6 @@ export function createSimulation(
       return asked
     },
     groups: (node) => world.host(node).node?.groups,
-    // A node that is down reports its own level, so that it refuses requests only for being down.
-    readByAll: (node) => world.host(node).node?.peers?.versions.readByAll() ?? OWN_LEVEL,
     reaches: (node, peer) => world.host(node).node?.peers?.liveness.isDown(peer) === false,
     advance: (ms, stop) => world.agenda.pass(ms, stop),
     skip,

@@ -5,8 +5,6 @@ import { encodeValue, isPlainObject, timeOfDate } from '../values/value.ts'
 /** The code of an object with such fields has this among its handlers. */
 export const CRDT_MARK = 'on(crdt)'
 
-export const CRDT_TOO_NEW = { code: 'CODE_INVALID', message: 'a node lacks crdt fields' } as const
-
 export type Declaration =
   | { readonly type: 'counter'; readonly initial: number }
   | { readonly type: 'latest' | 'max' | 'min'; readonly initial?: Value }

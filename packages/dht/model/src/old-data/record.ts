@@ -6,7 +6,7 @@ import type { Timer } from '../record/timer.ts'
 import { toLegacyHandlers } from './code.ts'
 import { toLegacyTimers } from './timers.ts'
 
-/** The record without tagged fields. Those that have an old form are converted, and the others are dropped. */
+/** The record without tagged fields. Those with an old form are converted, and the others dropped. */
 export function toLegacyRecord(record: ObjectRecord): ObjectRecord {
   return { ...record, siblings: record.siblings.map(untaggedSibling) }
 }

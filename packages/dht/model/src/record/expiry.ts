@@ -1,7 +1,7 @@
 // Shrinks expired versions to tombstones, so that they free their room long before they may be purged.
 //
-// The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes and has the same digest (digests.ts), and a replica
-// that has shrunk its copy is in sync with one that has not.
+// The tombstone keeps the version's dot and lineage. So the record still supersedes the same writes and has
+// the same digest (digests.ts), and a replica that has shrunk its copy is in sync with one that has not.
 import { defined } from '../defined.ts'
 import type { Millis } from '../time.ts'
 import { creationTimeOf, isFirstVersion } from './history.ts'

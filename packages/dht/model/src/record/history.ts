@@ -7,8 +7,8 @@
 //
 // A change is overwritten if some version knows it, but names another one for that part. So a2 has overwritten the timer of b1, and b1 the state of a2.
 //
-// Forgetting is safe. A version without a history counts as having changed every part and knowing only itself. It
-// then overwrites nothing, and only its descendants overwrite it.
+// Forgetting is safe. A version without a history counts as having changed every part and knowing only
+// itself. It then overwrites nothing, and only its descendants overwrite it.
 import { defined } from '../defined.ts'
 import { UNSTORED } from '../instance.ts'
 import { SIBLINGS, TIMER_EVERY_MS, TIMER_NAME_BYTES, TIMERS } from '../limits.ts'

@@ -11,8 +11,9 @@
 //
 // No tick is lost when its version goes. The version that stays has not seen it, so its timer is still due.
 //
-// A stored version may lack its lineage. So a version with code and without a lineage may continue any write, and a
-// record that has one proves nothing. That is why the clients' writes to such objects have a lineage too, which says only that they are not derived.
+// A stored version may lack its lineage. So a version with code and without a lineage may continue any write,
+// and a record that has one proves nothing. That is why the clients' writes to such objects have a lineage
+// too, which says only that they are not derived.
 import { parseStub } from '../instance.ts'
 import { SIBLINGS } from '../limits.ts'
 import type { Millis } from '../time.ts'
@@ -209,8 +210,8 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
 }
 
 /**
- * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without a history. An instance has
- * the code of its class, whichever version it names.
+ * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without
+ * a history. An instance has the code of its class, whichever version it names.
  */
 function looksAlike(other: Version, { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version): boolean {
   const isSameCode =

@@ -11,7 +11,8 @@ import { decodeValue, type EncodedValue, encodeValue } from '../values/value.ts'
 import { EMPTY_RECORD, type ObjectRecord, type Sibling } from './record.ts'
 
 /**
- * Inside a node, an owned key has this prefix. A key with the prefix is an ordinary one unless a public key follows.
+ * Inside a node, an owned key has this prefix. A key with the prefix is an ordinary one unless a public key
+ * follows.
  */
 const OWNED = 'halley:owned:'
 

@@ -1,9 +1,9 @@
 // Receipts of retries. A retry may overtake its first attempt, which may then reach a coordinator that has not heard of the retry. So the
 // write of a retry leaves a receipt in the record, and an attempt that finds its own receipt there is not carried out.
 //
-// A receipt is an entry of the version vector (version.ts) under one of a few reserved actors, which write no versions. It is therefore
-// stored, copied, merged and pruned like any entry, and it outlives the version that it came with.
-// A merge keeps the higher counter, so a counter has two parts:
+// A receipt is an entry of the version vector (version.ts) under one of a few reserved actors, which write no
+// versions. It is therefore stored, copied, merged and pruned like any entry, and it outlives the version
+// that it came with. A merge keeps the higher counter, so a counter has two parts:
 //
 //   counter = serial × 2^24 + fingerprint      The serial number counts the object's receipts. The fingerprint identifies the request.
 //

@@ -4,8 +4,8 @@
 // the one with fewer votes is outranked. No clock is involved, and a home that brings a rival along is outvoted by the other homes.
 // Votes for a predecessor (predecessors.ts) do not count against the object that its owner has created in its place.
 //
-// Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes no versions. So it is stored, repaired and handed over
-// with the record.
+// Like a receipt (receipts.ts), a vote is an entry of the version vector under an actor that writes no
+// versions. So it is stored, repaired and handed over with the record.
 //
 //   actor = PREFIX · hash of both incarnations (8 digits) · hash of the voter (4 digits)
 //

@@ -110,8 +110,9 @@ export interface Replaced {
 }
 
 /**
- * Divides the live versions into those whose code may run, and those whose code a deploy has replaced. A version is in neither list if its owner's latest
- * deploy is only in a tombstone without code: it has gone with its object.
+ * Divides the live versions into those whose code may run, and those whose code a deploy has replaced. A
+ * version is in neither list if its owner's latest deploy is only in a tombstone without code: it has gone
+ * with its object.
  */
 export function divideByCode(
   record: ObjectRecord,

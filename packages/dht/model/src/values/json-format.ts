@@ -4,7 +4,7 @@
 //
 // If an object of a user happens to look like this, it is wrapped once more: {"$object": {"$bytes": "…"}}.
 //
-// Other names, such as `$date`, are plain data in stored exports and in the requests of released clients. So the remaining types use an
+// Other names, such as `$date`, are plain data in stored exports and in requests. So the remaining types use an
 // array in `$object`, which those never contain:
 //
 //   {"$object": ["Date", "2026-01-31T12:00:00.000Z"]}     {"$object": ["Map", [[key, value], …]]}     {"$object": ["Set", [member, …]]}

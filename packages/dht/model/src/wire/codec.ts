@@ -18,7 +18,10 @@ import { Reader } from './reader.ts'
 import { readRecord, writeRecord } from './record.ts'
 import { writer } from './writer.ts'
 
-/** The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep them. */
+/**
+ * The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep
+ * them.
+ */
 export function encodeRecord(record: ObjectRecord): Uint8Array {
   if (lastEncoded?.record === record) return lastEncoded.bytes
   writeRecord(writer.begin(), record)
@@ -39,7 +42,10 @@ export function decodeRecord(bytes: Uint8Array, mayOmit = false): ObjectRecord {
   )
 }
 
-/** The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep them. */
+/**
+ * The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep
+ * them.
+ */
 export function encodeMessage(message: Message): Uint8Array {
   if (message.type !== 'write' && message.type !== 'record') {
     writeMessage(writer.begin(), message)

@@ -110,8 +110,9 @@ function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
 }
 
 /**
- * A node has relays only in an IP version in which it is unreachable. So a public address comes before the relays of the other version. One of IPv4
- * comes after those of its own, because it may be behind a firewall. Private addresses may not answer, and come last.
+ * A node has relays only in an IP version in which it is unreachable. So a public address comes before the
+ * relays of the other version. One of IPv4 comes after those of its own, because it may be behind a firewall.
+ * Private addresses may not answer, and come last.
  */
 function rankOf(address: Multiaddr): number {
   const isIPv6 = familyOf(address) === 'IPv6'

@@ -109,8 +109,8 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
 }
 
 /**
- * Splits large frames. Yamux makes them as large as the window, and a peer may answer only a complete one. So the sender of 2 MiB would
- * hear nothing for 17 s at 1 Mbit/s, and take the connection for dead.
+ * Splits large frames. Yamux makes them as large as the window, and a peer may answer only a complete one. So
+ * the sender of 2 MiB would hear nothing for 17 s at 1 Mbit/s, and take the connection for dead.
  */
 function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
   return (frame) => {

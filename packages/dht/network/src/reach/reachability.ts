@@ -589,8 +589,8 @@ export class Reachability {
   }
 
   /**
-   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which then fails. TCP is preferred, because every
-   * node can dial it.
+   * Where peers are asked to dial this node: at a port of this IP version, or else at any, which then fails.
+   * TCP is preferred, because every node can dial it.
    */
   #request(family: IpFamily): DialBackRequest | undefined {
     if (this.#forwarded !== undefined && family === 'IPv4') return this.#forwarded

@@ -3,9 +3,10 @@
 // The price is computed from the sandbox's counts of instructions and native steps, not from a clock, so every node charges the same for
 // the same invocation. Only the node's CPU share is charged the measured time, if that is higher.
 //
-// The prices are rounded from `usage.microseconds` (best of 25 runs). Loops, arithmetic, properties and calls took 4 to 7 ns per
-// instruction, and regular expressions 1.3 ns per step. So computation is charged about twice its real cost, and backtracking three times.
-// Splitting a text until the memory is full is charged two thirds.
+// The prices are rounded from `usage.microseconds` (best of 25 runs). Loops, arithmetic, properties and calls
+// took 4 to 7 ns per instruction, and regular expressions 1.3 ns per step. So computation is charged about
+// twice its real cost, and backtracking three times. Splitting a text until the memory is full is charged two
+// thirds.
 import { type EncodedValue, NO_USAGE, type RowUsage } from '@halley/model'
 import type { Call } from '../calls.ts'
 import type { Invocation, Outcome } from '../invocation.ts'

@@ -1,6 +1,7 @@
-// Guards the progress of an instance's migrations, so that each migration runs once. The progress is a hidden field of the state (migration-progress.ts). A
-// handler could replace that field, and stored code may drop it at a rollback. So the node lets only the migrations' own batches change the field,
-// and lets nothing remove a migration from it.
+// Guards the progress of an instance's migrations, so that each migration runs once. The progress is a hidden
+// field of the state (migration-progress.ts). A handler could replace that field, and stored code may drop it
+// at a rollback. So the node lets only the migrations' own batches change the field, and lets nothing remove
+// a migration from it.
 import { type EncodedValue, encodeValue, parseStub, type Sibling } from '@halley/model'
 import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
@@ -32,8 +33,8 @@ export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outc
 }
 
 /**
- * The state to upgrade, with its progress restored if the stored state has lost it. An instance without the migration timer has finished all migrations of its
- * version. So it gets the progress of a new instance.
+ * The state to upgrade, with its progress restored if the stored state has lost it. An instance without the
+ * migration timer has finished all migrations of its version. So it gets the progress of a new instance.
  * @param trial the outcome of that version's constructor
  */
 export function stateToUpgrade(

@@ -96,7 +96,8 @@ export class Endings {
   #shrinking(key: Key, record: ObjectRecord, skewMs: Millis, isProposed: boolean): Ending | undefined {
     const { options, contacts } = this.#init
     const expiry = firstExpiry(record)
-    // Nothing is left to shrink. A stored index may list a tombstone like an expired value. Storing it again corrects that.
+    // Nothing is left to shrink. A stored index may list a tombstone like an expired value. Storing it again
+    // corrects that.
     if (expiry === undefined) return { key, record, shrunk: { ...record } }
     const delayMs = shrinkDelayMs(options.graceMs)
     const expiredBy = this.#certainTime(record) + skewMs - delayMs

@@ -1,9 +1,9 @@
 // Checks a put to an owned key, whose entries are signed by their authors (verifier.ts). The client's node runs these cheap
 // checks before it spends a signature check or a validator on the put. A guest is an author whom the owner has not listed as a writer.
 //
-// Some limits hold only here: the number of guests' entries in one put, weak keys, padding, and `guestBytes`. The key's replicas (homes)
-// must not apply them, or their copies would differ for ever: which of a guest's entries exceeds its share depends on the order of arrival,
-// and stored records may exceed these limits.
+// Some limits hold only here: the number of guests' entries in one put, weak keys, padding, and `guestBytes`.
+// The key's replicas (homes) must not apply them, or their copies would differ for ever: which of a guest's
+// entries exceeds its share depends on the order of arrival, and stored records may exceed these limits.
 import {
   boxedFromJson,
   type Failure,

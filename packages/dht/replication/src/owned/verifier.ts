@@ -182,7 +182,8 @@ export class EntryVerifier {
   }
 
   /**
-   * Joins the versions of a record that this node has read or stored. An invalid version is skipped: a data folder may hold one.
+   * Joins the versions of a record that this node has read or stored. An invalid version is skipped: a data
+   * folder may hold one.
    * @param more further entries, which have to be authentic
    */
   *join(key: Key, { siblings }: ObjectRecord, more: readonly SignedEntry[] = []): Work<Joined> {

@@ -83,8 +83,10 @@ export interface InheritanceInit {
 
 /**
  * A notice about outages. It is sent as a `failed` message with the id 0, which answers no RPC
- * (packages/dht/model/wire.md). The kinds: `left`, the sender has handed over its copies; `lost`, an operator has given up the missing nodes;
- * `ask` and `tell`, a request for advice and its response (outages/advice.ts); `doubt`, one doubt; `new`, the sender is a newcomer; `volatile`, it has no data folder.
+ * (packages/dht/model/wire.md). The kinds: `left`, the sender has handed over its copies; `lost`, an operator
+ * has given up the missing nodes; `ask` and `tell`, a request for advice and its response
+ * (outages/advice.ts); `doubt`, one doubt; `new`, the sender is a newcomer; `volatile`, it has no data
+ * folder.
  */
 export function notice(
   kind: 'left' | 'lost' | 'ask' | 'tell' | 'doubt' | 'new' | 'volatile',

@@ -21,7 +21,7 @@ export interface Copy {
   readonly local: EncodedValue | null
   /** Absent if the copy is of the first epoch, and is indexed under the object's N, or else this node's default. */
   readonly mark?: CopyMark
-  /** The bytes that the copy's index entry counts, if an earlier release may have counted them differently. Only a loaded copy has this. */
+  /** The bytes that the copy's index entry counts, if they may differ. Only a loaded copy has this. */
   readonly held?: readonly OwnerBytes[] | undefined
 }
 

@@ -5,8 +5,8 @@
 //   halley:topic/CODE/TOPIC/5      the first two digits of a path come from the peer's coordinates, so near peers share buckets
 //   halley:topic/CODE/TOPIC/507    further digits come from its private key, so nobody can fill its path in advance
 //
-// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code under these keys. A dishonest node may, so a
-// bucket with other code or with forged entries counts as full.
+// Nodes treat buckets as soft state (dht/objects/src/events/bucket.ts), and accept no other code under these
+// keys. A dishonest node may, so a bucket with other code or with forged entries counts as full.
 import { readFileSync } from 'node:fs'
 import { type Client, HalleyError, invalidRequest, unlessFails } from '@halley/local-client'
 import { BUCKET_PIN, type Coordinate, sha256, TOPIC_PREFIX } from '@halley/model'

@@ -109,8 +109,8 @@ export const available: Checker = (story, plan) => {
 }
 
 /**
- * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two nodes
- * that have written the ledger, one of which has written again during the attempt.
+ * Whether a retry may stay in doubt although its nodes are asked to clear it (receipts.ts). That takes two
+ * nodes that have written the ledger, one of which has written again during the attempt.
  */
 function mayStayInDoubt(story: Story, call: number): boolean {
   const { stores, authors, byCall } = story

@@ -110,8 +110,8 @@ export const MAX_GROUPS = 1_024
 export const GROUP = whole(0, MAX_GROUPS - 1)
 
 /**
- * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups' storage counters, and searches less often for a missing
- * leader.
+ * With more groups than this, a node saves work (groups/local-groups.ts): it caches the groups' storage
+ * counters, and searches less often for a missing leader.
  */
 export const FEW_GROUPS = 64
 
@@ -120,7 +120,10 @@ export const GROUP_SET = stored(struct({ id: ID, groups: whole(1, MAX_GROUPS) })
 
 export type GroupSet = TypeOf<typeof GROUP_SET>
 
-/** The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for nothing: its groups may be gone. */
+/**
+ * The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for
+ * nothing: its groups may be gone.
+ */
 export function storedGroupSet(disk: { read(key: string): Uint8Array | undefined }): Uint8Array | undefined {
   const record = disk.read(GROUP_SET_KEY)
   return isLocalDamage(record) ? (disk.read(SPARE_GROUP_SET_KEY) ?? record) : record

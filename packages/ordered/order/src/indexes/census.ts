@@ -1,8 +1,9 @@
 // The census of one index in one group: counts its instances by the version of their class and by the types of their keys.
 // The node that runs a query learns from it whether some instance has fields that the query's code does not know, or a value of the wrong type.
 //
-// The log entry that changes an instance also changes the counts. Instances that are older than the census are counted by the scan that
-// builds the index (group-indexes.ts). A stored index may be ahead of its census, which then begins again.
+// The log entry that changes an instance also changes the counts. Instances that are older than the census
+// are counted by the scan that builds the index (group-indexes.ts). A stored index may be ahead of its
+// census, which then begins again.
 
 import { INDEX_TYPES, type IndexType, type KeyTypes } from '@halley/class-model'
 import { type ClassVersion, parseStub, type Sibling, textKey, under } from '@halley/model'

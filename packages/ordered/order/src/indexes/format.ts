@@ -152,7 +152,7 @@ const INDEX_QUESTION = merged(
 export type AnyIndexQuestion = TypeOf<typeof INDEX_QUESTION> & {
   /** Also asks for the census. A count then leaves out the entries with other types, and `unindexed` includes their instances. */
   readonly types?: KeyTypes | undefined
-  /** The parts of a page's span that are wanted, in its direction. The previous release may leave them out. */
+  /** The parts of a page's span that are wanted, in its direction. Without them, all of it is. */
   readonly spans?: readonly Span[] | undefined
 }
 

@@ -4,8 +4,8 @@
 //   the catalog asks for it ──► building ──all instances are read──► ready
 //                                  └──────────► dropped ◄──────────────┘    then swept
 //
-// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after changes that bypassed it, a recovery, or
-// damage. If the catalog still has it, it is then built again.
+// An index is dropped when the catalog no longer has it, and whenever it may be wrong: after changes that
+// bypassed it, a recovery, or damage. If the catalog still has it, it is then built again.
 //
 // Each build of an index has a slot, whose name is the prefix of its keys (format.ts). Its stored head has the definition, the state, the revision of a
 // catalog that has the index, and the cursor: the id up to which the build has read. The census counts instances by kind: their version and key types.
@@ -84,7 +84,10 @@ export interface Slot {
   head: Head
   totals: IndexTotals
   readonly indexer: Indexer
-  /** Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless the stored index was ahead. */
+  /**
+   * Counts the instances by version (census.ts). It is never ahead of the build, and ends with it, unless the
+   * stored index was ahead.
+   */
   readonly census: Census
   /** The index of the last log entry that may have changed it. */
   stamp: number
@@ -470,8 +473,9 @@ export class GroupIndexes {
 }
 
 /**
- * Whether no leader after this term has changed the state. A leader that maintains indexes first writes its term into their heads. So any change in
- * a later term than the head's has bypassed the index, and left it out of date.
+ * Whether no leader after this term has changed the state. A leader that maintains indexes first writes its
+ * term into their heads. So any change in a later term than the head's has bypassed the index, and left it
+ * out of date.
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)

@@ -33,7 +33,10 @@ export interface GroupName {
   readonly group: number
 }
 
-/** The name of a send, which is the same under every leader. A message has no stored id, and a webhook may lack one. */
+/**
+ * The name of a send, which is the same under every leader. A message has no stored id, and a webhook may
+ * lack one.
+ */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
   return NAME.tryDecode(view.read(OUTBOX_KEYS.id + serial)) ?? { id: idFrom(`${actor} ${group} ${serial}`) }
 }

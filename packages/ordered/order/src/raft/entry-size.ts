@@ -3,7 +3,8 @@
 // The leader keeps to the limits while it puts an entry together. An event that does not fit is refused (objects/event-drafter.ts). An index
 // whose changes do not fit is built again, and a consistent snapshot that cannot save the former values is given up.
 //
-// A stored log may have larger entries. Members read those, and once one is applied, a follower gets a snapshot in place of it.
+// A stored log may have larger entries. Members read those, and once one is applied, a follower gets a
+// snapshot in place of it.
 import { LARGE_RECORD_BYTES, STORED_VALUE_BYTES } from '@halley/model'
 import { type Change, changeBytes } from '../disk/journal.ts'
 import { allVoters, type Members } from './members.ts'
@@ -13,7 +14,10 @@ export interface EntrySize {
   readonly bytes: number
 }
 
-/** A message may be 64 KiB larger than the largest record. The other messages of the packet take at most half of that. */
+/**
+ * A message may be 64 KiB larger than the largest record. The other messages of the packet take at most half
+ * of that.
+ */
 export const ENTRY_LIMITS: EntrySize = { changes: 10_000, bytes: LARGE_RECORD_BYTES + 32 * 1024 }
 
 /** Kept free for clocks and counters, and for the changes that drop indexes and snapshots. */
@@ -33,7 +37,10 @@ export function eventRoom(members: Members): EntrySize {
   return allVoters(members).length === 1 ? SOLE_ROOM : ENTRY_ROOM
 }
 
-/** The most changes in an entry that can be read. A stored one has under 25,000, each saved for up to four snapshots. */
+/**
+ * The most changes in an entry that can be read. A stored one has under 25,000, each saved for up to four
+ * snapshots.
+ */
 export const READ_CHANGES = 125_000
 
 /** At most what the lengths of a key and a value take. */

@@ -1,5 +1,6 @@
-// The declarations of messages and records must keep the bytes of release 0.3.0, which has written folders. Each line
-// of released-bytes.jsonl has a value, and the bytes that the hand-written code of that release made of it.
+// The declarations of messages and records must keep the bytes of release 0.3.0, which has written folders.
+// Each line of released-bytes.jsonl has a value, and the bytes that the hand-written code of that release
+// made of it.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -43,9 +44,6 @@ const MESSAGE: Format<GroupMessage | undefined> = {
   decode: (bytes) => decodePacket(bytes as Uint8Array)?.messages[0]
 }
 
-/** The samples with old forms, which are now written with tagged fields. */
-const CHANGED = /^$/
-
 const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 /** As the file has it: bytes are `{ hex }`, and no field is undefined. */
@@ -67,12 +65,11 @@ const samples = readFileSync(new URL('released-bytes.jsonl', import.meta.url), '
     return { name, bytes: Buffer.from(hex, 'hex'), value, format }
   })
 
-test('the bytes of 0.3.0 are read as the same values, which are written again without a loss', () => {
+test('the bytes of 0.3.0 are read as the same values, and written as the same bytes', () => {
   for (const { name, bytes, value, format } of samples) {
     const read = format.decode(bytes)
     assert.deepEqual(plain(read), value, name)
-    assert.deepEqual(plain(format.decode(format.encode(read))), value, name)
-    if (!CHANGED.test(name)) assert.equal(toHex(format.encode(read)), toHex(bytes), name)
+    assert.equal(toHex(format.encode(read)), toHex(bytes), name)
   }
 })
 

@@ -95,7 +95,8 @@ export async function clusterOptions(init: ClusterInit) {
     if (abandoning !== undefined) await abandoning
     if (!(await tryWrite(storage, [noteChange(NOTE, JSON.stringify(last))]))) init.onUnwritten()
   }
-  // Stored before the address book gets its first entry: from then on, a folder without this note has NO_CLUSTER_ID.
+  // Stored before the address book gets its first entry: from then on, a folder without this note has
+  // NO_CLUSTER_ID.
   await keep(kept)
   return {
     kept,

@@ -1,5 +1,5 @@
-// The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys are stored under a prefix in the
-// database's `meta` space.
+// The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys
+// are stored under a prefix in the database's `meta` space.
 import { type Effect, type Input, type OrderChange, type OrderDisk, withoutMembers } from '@halley/cores'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'

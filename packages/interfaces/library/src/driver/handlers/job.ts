@@ -56,8 +56,7 @@ export class Job {
       logs,
       whereabouts: () => nodeAddressesOf(network.peers(), { id, address }),
       recollections: getCache,
-      dropsCache,
-      readByAll: () => node.peers.versions.readByAll()
+      dropsCache
     }
   }
 

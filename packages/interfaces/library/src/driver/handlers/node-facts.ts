@@ -23,8 +23,6 @@ export interface NodeFacts {
   readonly dropsCache?: (() => boolean) | undefined
   /** Whether a suspended handler may resume in this thread instead of a worker (`Batch`, in the sandbox). Default: only for ordered objects. */
   readonly resumesInline?: boolean | undefined
-  /** The highest protocol level that all members of the cluster read. Default: this node's own. */
-  readonly readByAll?: (() => number) | undefined
   /** @deprecated Ignored: every member of a cluster decodes dates, maps and sets. */
   readonly checkTypes?: ((hasTypes: () => boolean) => Failure | undefined) | undefined
 }

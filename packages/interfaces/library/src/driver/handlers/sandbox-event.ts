@@ -62,7 +62,7 @@ function payloadOf(payload: Uint8Array, source: string): Value {
     : value
 }
 
-/** Turns the marks of undefined arguments into the sandbox's `undefined`, unless the stored class knows none. */
+/** Turns the marks of undefined arguments into the sandbox's `undefined`, if the stored class knows them. */
 function argumentsOf(marked: readonly Value[], source: string): Value[] {
   const args = unmarkUndefined(marked, UNDEFINED)
   return args.includes(UNDEFINED) && !meaningOf(source).hasUndefinedArguments

@@ -62,7 +62,10 @@ export function translateOutcome(
   return result
 }
 
-/** Marks the undefined arguments of messages, so that they survive encoding. A stored class may know no such marks. */
+/**
+ * Marks the undefined arguments of messages, so that they survive encoding. A stored class may know no such
+ * marks.
+ */
 function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished | Stored {
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {

@@ -119,8 +119,8 @@ export function settingsOf(
 }
 
 /**
- * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one that it may use. Webhooks to those paths
- * fail.
+ * Warnings for a sender: one for each destination that it may not use, but whose URL lies below one that it
+ * may use. Webhooks to those paths fail.
  */
 export function closedPaths(all: Destinations, sender: string): string[] {
   const { destinations: users } = settingsOf(all)
