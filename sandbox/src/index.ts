@@ -14,11 +14,8 @@ export type {
   StoredOutcome,
   Waiting
 } from './contract.ts'
-export { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS, ROW_LIMITS, SANDBOX_LIMITS } from './limits.ts'
+export type { Limits } from './limits.ts'
 export type { Decision, ErrorCode, EventType, InvocationError, Usage } from './machine/outcome.ts'
 export type { Rows } from './rows.ts'
 export { createSandbox, type Sandbox, type SandboxOptions } from './sandbox.ts'
-export { type Origin, originOf } from './source-map.ts'
-export { encodedSize } from './values/size.ts'
 export type { PlainObject, Value } from './values/value.ts'
-export { RewriteError, type RewriteErrorCode } from './wasm/errors.ts'

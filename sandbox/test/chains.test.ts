@@ -8,10 +8,10 @@ import {
   type Invocation,
   type Limits,
   type Outcome,
-  SANDBOX_LIMITS,
   type Value,
   type Waiting
 } from '../src/index.ts'
+import { SANDBOX_LIMITS } from '../src/limits.ts'
 import { Machine } from '../src/machine/machine.ts'
 import type { MachineReply } from '../src/machine/outcome.ts'
 import { OpenChains } from '../src/open-chains.ts'

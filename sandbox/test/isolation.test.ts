@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
 import { nonEmpty } from '../../test/support/non-empty.ts'
-import { DEFAULT_LIMITS } from '../src/index.ts'
+import { DEFAULT_LIMITS } from '../src/limits.ts'
 import { arm, disarm, HANDLER_NAMES } from '../src/machine/exhaustion.ts'
 import { type HeapImage, Images } from '../src/machine/image.ts'
 import { type Instance, instantiate } from '../src/machine/instance.ts'

@@ -1,7 +1,9 @@
 // Every state that was accepted can be loaded, returned, changed, merged and upgraded, also in the shapes that take the most heap.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { createSandbox, DEFAULT_LIMITS, encodedSize, type Invocation, type Value } from '../src/index.ts'
+import { createSandbox, type Invocation, type Value } from '../src/index.ts'
+import { DEFAULT_LIMITS } from '../src/limits.ts'
+import { encodedSize } from '../src/values/size.ts'
 import { comparable, event, get } from './support.ts'
 
 const sandbox = await createSandbox({ workers: 0 })

@@ -1,14 +1,8 @@
 // Each limit holds exactly: what fits is allowed, one less is a typed error with figures.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import {
-  createSandbox,
-  DEFAULT_LIMITS,
-  type ErrorCode,
-  type Limits,
-  MAXIMAL_LIMITS,
-  type Sandbox
-} from '../src/index.ts'
+import { createSandbox, type ErrorCode, type Limits, type Sandbox } from '../src/index.ts'
+import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '../src/limits.ts'
 import { comparable, event, GREETING, get, withSandbox } from './support.ts'
 
 const sandbox = await createSandbox({ workers: 1 })

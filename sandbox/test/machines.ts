@@ -1,6 +1,8 @@
 // Machines of this thread, for tests that look behind the sandbox: requests as the sandbox makes them, replies without the
 // one figure that is not reproducible.
-import { DEFAULT_LIMITS, type EventType, type Limits, type Value } from '../src/index.ts'
+
+import type { EventType, Limits, Value } from '../src/index.ts'
+import { DEFAULT_LIMITS } from '../src/limits.ts'
 import { joinMessages } from '../src/machine/frame.ts'
 import type { MachineReply, MachineRequest } from '../src/machine/outcome.ts'
 import { encodeParts } from '../src/values/encode.ts'

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { encodeValue } from '@halley/model'
-import { createSandbox, encodedSize, type StoredOutcome } from '../src/index.ts'
+import { createSandbox, type StoredOutcome } from '../src/index.ts'
+import { encodedSize } from '../src/values/size.ts'
 
 const deployedLimits = {
   instructions: 100_000_000,

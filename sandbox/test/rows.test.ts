@@ -1,7 +1,8 @@
 // `comet.rows` in each kind of thread, on rows that a Map keeps.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { createSandbox, type Invocation, ROW_LIMITS, type Rows, type Value } from '../src/index.ts'
+import { createSandbox, type Invocation, type Rows, type Value } from '../src/index.ts'
+import { ROW_LIMITS } from '../src/limits.ts'
 import { code, comparable, event, get, object, reply } from './support.ts'
 
 const [inThread, inWorker, attempting] = await Promise.all([

@@ -80,6 +80,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/pongs', 'packages/dht/network/src/pongs.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],
+  ['@halley/sandbox/internal', 'sandbox/src/internal.ts'],
   ['@halley/sandbox/source-map', 'sandbox/src/source-map.ts'],
   ['@halley/sandbox/values', 'sandbox/src/values/value.ts'],
   // A visiting node starts without Raft.

@@ -5,7 +5,8 @@ import { closeSync, openSync } from 'node:fs'
 import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { startGateway } from '@halley/gateway'
-import { createNode, machineAddresses } from 'halley'
+import { createNode } from 'halley'
+import { machineAddresses } from 'halley/internal'
 
 assert.deepEqual(Object.keys(networkInterfaces()), ['lo'])
 

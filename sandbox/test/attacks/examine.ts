@@ -5,15 +5,8 @@
 // - what it used is within the limits, and each run used the same and answered the same;
 // - the next invocation of another object answers byte for byte what it answers in a fresh sandbox;
 // - and after that invocation the linear memory is byte for byte what it was when no attack had run before it.
-import {
-  createSandbox,
-  DEFAULT_LIMITS,
-  type EventType,
-  type Limits,
-  type Outcome,
-  SANDBOX_LIMITS,
-  type Sandbox
-} from '../../src/index.ts'
+import { createSandbox, type EventType, type Limits, type Outcome, type Sandbox } from '../../src/index.ts'
+import { DEFAULT_LIMITS, SANDBOX_LIMITS } from '../../src/limits.ts'
 import { comparable, event } from '../support.ts'
 import { type Attack, invocationOf, module, type Step, stepsOf } from './attack.ts'
 import { type LocalSandbox, localSandbox } from './local.ts'

@@ -3,7 +3,9 @@
 //
 // The object under test walks its own world, so a new built-in of the interpreter is swept without being listed here. One
 // call is one invocation: caller.payload says which function, which receiver, which arguments.
-import { DEFAULT_LIMITS, type Outcome } from '../../src/index.ts'
+
+import type { Outcome } from '../../src/index.ts'
+import { DEFAULT_LIMITS } from '../../src/limits.ts'
 import { comparable, event } from '../support.ts'
 import { module } from './attack.ts'
 import { beyondLimits, codeOf, type Examiner } from './examine.ts'

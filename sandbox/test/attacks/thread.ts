@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'
-import { SANDBOX_LIMITS } from '../../src/index.ts'
+import { SANDBOX_LIMITS } from '../../src/limits.ts'
 import { readAttacks } from './catalogue.ts'
 import { Examiner, type Finding } from './examine.ts'
 import { allCalls, readWorld, someCalls, sweep, type World } from './sweep.ts'

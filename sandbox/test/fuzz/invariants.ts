@@ -1,12 +1,8 @@
 // The invariants of every invocation, whatever the object. A module runs in two machines: one that caches images of code and state, and one
 // that loads everything each time. `check` returns the violations.
-import {
-  DEFAULT_LIMITS,
-  type Invocation,
-  type Limits,
-  MAXIMAL_LIMITS,
-  type Outcome
-} from '../../src/index.ts'
+
+import type { Invocation, Limits, Outcome } from '../../src/index.ts'
+import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '../../src/limits.ts'
 import { beyondLimits, codeOf, Examiner } from '../attacks/examine.ts'
 import { type LocalSandbox, localSandbox } from '../attacks/local.ts'
 import { departures } from '../stored.ts'

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'
-import { SANDBOX_LIMITS } from '../../src/index.ts'
+import { SANDBOX_LIMITS } from '../../src/limits.ts'
 import { type Failure, Fuzzer, type Progress } from './fuzz.ts'
 
 export interface Lap {

@@ -1,5 +1,5 @@
 // Generates the site's page of metrics from the help text that a node reports with each metric.
-import { COUNTERS, TROUBLE } from 'halley'
+import { COUNTERS, TROUBLE } from 'halley/internal'
 import type { Metric } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 

@@ -2,7 +2,7 @@
 
 import { NODE_DEFAULTS } from '@halley/cores'
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
-import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox'
+import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox/internal'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../../packages/tools/cli/src/program.ts'
 import { ENVIRONMENT } from '../../../packages/tools/cli-kit/src/settings/variables.ts'

@@ -88,13 +88,6 @@ import { demandOf, withClaim } from './owners.ts'
 import { encodedContext, type Success, toGetResult, toWriteResult, wrongResponse } from './results.ts'
 import { proveUser, type User } from './users.ts'
 
-/** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
-interface AskedGet extends GetRequest {
-  readonly direct?: true
-  readonly hedged?: true
-  readonly seconded?: true
-}
-
 /** A client's request, as logs name it. */
 export interface RequestName {
   readonly id: string
@@ -113,7 +106,7 @@ export interface Asked {
    * @param onWaiting called when the object has taken the request, and the wait for its reply begins
    */
   request(
-    request: AskedGet | Exclude<ClientRequest, GetRequest>,
+    request: GetRequest | Exclude<ClientRequest, GetRequest>,
     caller: Caller,
     waitMs?: number,
     name?: RequestName,
@@ -126,7 +119,7 @@ export interface Asked {
    * @param seen the previous result of this function. Without it, the current state is returned
    * @returns undefined if the node stops, or if the signal aborts
    */
-  next?(request: AskedGet, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
+  next?(request: GetRequest, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
   /** The node's time in milliseconds since the epoch. */
   now(): Millis
   /** The names of the cluster, for which owners and users sign. Default: none, so that a proof is valid in any cluster. */
@@ -144,7 +137,7 @@ export interface SignIn {
 /** A state that a watch yields. If a method is watched, `reads` names the other instances that the method has read. */
 export type MethodChange = Change & { readonly reads?: readonly SeenRead[] }
 
-/** @param isDeployed the coordinator reports that the object has no budget. One of 0.5.0 never does */
+/** @param isDeployed the coordinator reports that the object has no budget. */
 type LimitsOf = (key: Key, isDeployed?: boolean) => ObjectLimits | undefined
 
 type SendOptions = PutOptions & Pick<CallOptions, 'after' | 'onWaiting'>
@@ -228,8 +221,8 @@ export class Client {
       const { ttl, ...others } = options
       const put = this.#putRequest(key, { ...(ttl === 'keep' ? others : options), value })
       const set = {
-        // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. A put with `over` always has conditions, even
-        // empty ones, because 0.3.0 reads `over` only with them (dht/model/src/old-data/conditions.ts).
+        // `over` is the kind of write: `set`, `deploy`, or `rehearse` for the dry run of a deploy. Such a put
+        // always has conditions, even empty ones, because its stored digest covers `over` only with them.
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),

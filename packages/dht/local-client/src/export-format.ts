@@ -178,7 +178,7 @@ interface Cursor {
   readonly after: Key
   /** Nodes that did not answer before: they are not waited for again. */
   readonly silent: readonly NodeId[]
-  /** How many other nodes answered. Absent in the cursors of older versions. */
+  /** How many other nodes answered. The stored cursor of an interrupted export may lack it. */
   readonly answered?: number
 }
 

@@ -14,7 +14,7 @@ import {
   sign,
   verify
 } from 'node:crypto'
-import { getOrInsert, LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
+import { LruMap, SIGNATURE_CHARACTERS, sha256 } from '@halley/model'
 import { HalleyError, invalidRequest } from './errors.ts'
 
 /** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */
@@ -89,7 +89,7 @@ export class Operators {
   /** Whether an operator has signed the code with this SHA-256, in hex. */
   hasSigned(hash: string, signature: string | undefined): boolean {
     if (signature === undefined || this.#keys.size === 0) return false
-    return getOrInsert(this.#verdicts, `${hash} ${signature}`, () => this.#verify(hash, signature))
+    return this.#verdicts.getOrInsertComputed(`${hash} ${signature}`, () => this.#verify(hash, signature))
   }
 
   #verify(hash: string, signature: string): boolean {

@@ -283,8 +283,6 @@ export interface WriteResult extends Answer {
   }[]
   /** For a put: all current versions, if there are several concurrent ones. */
   readonly concurrent?: readonly string[]
-  /** Never set: an import fails if it cannot raise the revisions. */
-  readonly flaw?: string
 }
 
 /** See `halley inspect`. */

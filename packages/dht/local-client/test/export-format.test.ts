@@ -7,7 +7,7 @@ import { exported, recordOf } from '../src/export-format.ts'
 const removed = { fields: [{ name: '#n', hadValue: true }] }
 const code = { source: 's', hash: sha256('s'), handlers: ['onGet'], isDeployed: true, removed } as const
 
-test('an export has the marks that every release imports, and keeps the fields of a later release, but no lineage', () => {
+test('an export has the marks of its format, and keeps the fields of a later release, but no lineage', () => {
   const content = {
     kind: 'value',
     code,

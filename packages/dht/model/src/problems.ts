@@ -35,18 +35,8 @@ export interface HealthNotice {
 
 /** The parts of the answer of `GET /v1/health` that are read here. */
 interface Report {
-  readonly problems?: readonly HealthProblem[]
+  readonly problems: readonly HealthProblem[]
   readonly notices?: readonly HealthNotice[]
-  readonly summary: string
-  readonly copies: { readonly short: readonly number[]; readonly unknown: number }
-  readonly groups?: readonly {
-    readonly state: string
-    readonly members: readonly { readonly state: string }[]
-  }[]
-  readonly failing?: readonly string[]
-  readonly remedy?: string
-  readonly beforeStop: readonly string[]
-  readonly warnings: readonly string[]
 }
 
 type Section = 'failing' | 'degraded' | 'warnings' | 'notes'
@@ -60,9 +50,7 @@ export function noticesOf({ notices = [] }: Pick<Report, 'notices'>): string[] {
 }
 
 /** The message of each problem in exactly one section, and each remedy once. */
-export function bySection(report: Report): Record<Section | 'remedies', readonly string[]> {
-  const { problems } = report
-  if (problems === undefined) return sectionsOfOlderNode(report)
+export function bySection({ problems }: Report): Record<Section | 'remedies', readonly string[]> {
   const sections: Record<Section, string[]> = { failing: [], degraded: [], warnings: [], notes: [] }
   for (const problem of problems) sections[sectionOf(problem)].push(problem.message)
   const faults = problems.filter(({ level }) => level !== 'info')
@@ -73,26 +61,4 @@ function sectionOf({ effects, level }: HealthProblem): Section {
   if (effects.includes('failing')) return 'failing'
   if (effects.includes('degraded')) return 'degraded'
   return level === 'info' ? 'notes' : 'warnings'
-}
-
-/** Nodes before 0.8.0 report only sentences, and several fields may have the same one. */
-function sectionsOfOlderNode(report: Report): ReturnType<typeof bySection> {
-  const { summary, copies, groups = [], failing = [], remedy, beforeStop, warnings } = report
-  const hasCopies = copies.short.every((count) => count === 0) && copies.unknown === 0
-  const hasMembers = groups.every(
-    ({ state, members }) => state === 'serving' && members.every((one) => one.state === 'current')
-  )
-  const degraded = hasCopies && hasMembers ? [] : [summary]
-  const isNew = (text: string): boolean => ![...failing, ...degraded].some((stated) => stated.includes(text))
-  // A reason against a stop may repeat a warning, with its cause added.
-  const detailed = warnings.map(
-    (warning) => beforeStop.find((reason) => reason.startsWith(warning)) ?? warning
-  )
-  return {
-    failing,
-    degraded,
-    warnings: detailed.filter(isNew),
-    notes: beforeStop.filter((reason) => isNew(reason) && !detailed.includes(reason)),
-    remedies: remedy === undefined ? [] : [remedy]
-  }
 }

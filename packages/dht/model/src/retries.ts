@@ -88,11 +88,6 @@ export const RETRIES: Readonly<Record<string, readonly [Cause, Effect]>> = {
 
   STORAGE_EXCEEDED: ['space', 'none'],
 
-  CLASSES_ABSENT: ['version', 'none'],
-  ORDERED_ABSENT: ['version', 'none'],
-  OWNED_ABSENT: ['version', 'none'],
-  ROOMS_ABSENT: ['version', 'none'],
-
   INTERNAL: ['bug', 'unknown'],
   MEMBERSHIP_INVALID: ['bug', 'unknown'],
   MESSAGE_INVALID: ['bug', 'unknown']

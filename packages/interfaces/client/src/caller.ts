@@ -8,7 +8,7 @@ import {
   type Transport,
   unknownOutcome
 } from './connection.ts'
-import { checked, errorOf, foundOrNot, type HalleyError, knowsNoUndefined } from './errors.ts'
+import { checked, errorOf, foundOrNot, type HalleyError } from './errors.ts'
 import { areOfTwoUsers, type JwtSource, Jwts } from './jwt.ts'
 import type { States } from './states.ts'
 import { Queue } from './turns.ts'
@@ -19,7 +19,7 @@ import { Watch, type Watched } from './watch.ts'
 const LONGEST_WAIT_MS = 600_000
 const WAIT_MARGIN_MS = 10_000
 
-/** A node that reports no cluster name is asked again after this many milliseconds, because it may have been updated. */
+/** A node that reports no cluster name is asked again after this many milliseconds, because it may just have started. */
 const UNNAMED_MS = 60_000
 
 export interface CallerInit {
@@ -30,12 +30,6 @@ export interface CallerInit {
   readonly closed?: AbortSignal
   readonly cluster: string | undefined
   readonly timeoutMs: number
-}
-
-/** A call as an HTTP request, and the parts of it that the user signs. */
-interface Post {
-  readonly http: HttpRequest
-  readonly signed: Signed
 }
 
 type Headers = HttpRequest['headers']
@@ -94,20 +88,14 @@ export class Caller {
     return cluster === undefined ? this.#namesOfCluster() : [cluster]
   }
 
-  /**
-   * Calls a method, in its turn among the calls on its instance.
-   * @param earlier the same call for nodes of earlier releases, which do not support `undefined` as an argument
-   */
-  async call({ http, signed }: Post, earlier: Post | undefined, given: RequestOptions): Promise<Reply> {
+  /** Calls a method, in its turn among the calls on its instance. */
+  async call(http: HttpRequest, signed: Signed, given: RequestOptions): Promise<Reply> {
     const { key } = signed
     const queue = this.#queues.get(key) ?? new Queue(() => this.#queues.delete(key))
     this.#queues.set(key, queue)
     const turn = queue.join(given.wait !== undefined)
     try {
       return await this.ask(http, signed, { ...given, turn })
-    } catch (error) {
-      if (earlier === undefined || !knowsNoUndefined(error)) throw error
-      return await this.ask(earlier.http, earlier.signed, { ...given, turn })
     } finally {
       queue.leave(turn)
       queue.advance()
@@ -177,16 +165,13 @@ export class Caller {
     return this.#init.connection.ask({ ...http, headers }, { ...terms, timeoutMs: leftMs() })
   }
 
-  /**
-   * The cluster names to sign for (the claim `aud`). Undefined if the node reports none: it runs an earlier version, or has only just
-   * started.
-   */
+  /** The cluster names to sign for (the claim `aud`). Undefined if the node has only just started. */
   #namesOfCluster(): Promise<Claims['aud']> {
     if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
     const terms = { isRepeatable: true, timeoutMs: this.#init.timeoutMs, signal: undefined }
     const names = this.#init.connection
       .ask({ method: 'GET', path: '/v1/hello' }, terms)
-      .then((reply) => (reply.status === 404 ? undefined : (checked(reply).body.audience as Claims['aud'])))
+      .then((reply) => checked(reply).body.audience as Claims['aud'])
     const audience = { names, untilMs: Infinity }
     this.#audience = audience
     names.then(

@@ -210,8 +210,6 @@ export class Connection implements Transport {
   }
 
   #send(link: Link<Request>, request: Request): void {
-    // A node of an earlier release refuses the id's header (see `#failed`).
-    if (!link.takesIds) request.idempotencyKey = undefined
     const { id, http, text, idempotencyKey, mayHaveRun } = request
     if (mayHaveRun && !isSafeToRetry(request)) return request.done(unknownOutcome(http))
     if (!mayHaveRun) request.sentMs = steadyMs()
@@ -252,11 +250,6 @@ export class Connection implements Transport {
   #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
     const { code } = error
-    if (request.idempotencyKey !== undefined && refusesHeader(error, 'idempotency-key')) {
-      link.takesIds = false
-      this.#waiting.add(request)
-      return
-    }
     // `effectOf` says what the attempt has done: `unknown` is perhaps everything. With `value`, no handler has changed anything, but a plain write may appear.
     const isOverloaded = causeOf(error) === 'load'
     const isUndecided = effectOf(error) === 'unknown'
@@ -365,11 +358,6 @@ export class Connection implements Transport {
 export function isAboutCaller(error: HalleyError): boolean {
   const cause = causeOf(error)
   return cause === 'credentials' || cause === 'budget'
-}
-
-/** Whether a node of an earlier version has refused the request because it does not know the header. */
-export function refusesHeader({ code, message }: HalleyError, name: string): boolean {
-  return code === 'REQUEST_INVALID' && message.startsWith(`unknown header "${name}"`)
 }
 
 function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {

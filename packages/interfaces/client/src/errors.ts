@@ -9,10 +9,6 @@ export const CLIENT_ERRORS = {
     advice:
       'Check that `nodes` names Halley nodes, and that no proxy changes their responses. Only this request fails, and a watch continues.'
   },
-  CLASSES_ABSENT: {
-    means: 'the node runs a version without classes',
-    advice: 'Update that node, or ask another one.'
-  },
   CRYPTO_MISSING: {
     means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values',
     advice: 'Serve the page over HTTPS, or from localhost.'
@@ -30,18 +26,6 @@ export const CLIENT_ERRORS = {
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
     advice: 'Check that the addresses in `nodes` are right, and that a node runs there.'
-  },
-  ORDERED_ABSENT: {
-    means: 'the node runs a version without ordered objects',
-    advice: 'Update that node, or ask another one.'
-  },
-  OWNED_ABSENT: {
-    means: 'the node runs a version without owned keys',
-    advice: 'Update that node, or ask another one.'
-  },
-  ROOMS_ABSENT: {
-    means: 'all nodes that the client knows run a version without rooms',
-    advice: 'Update those nodes, or ask others.'
   },
   SECRET_INVALID: {
     means:
@@ -135,11 +119,4 @@ export function checked<T extends Answer>(reply: T): T {
 /** @throws HalleyError if the answer is an error other than NOT_FOUND */
 export function foundOrNot<T extends Answer>(reply: T): T {
   return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
-}
-
-/** Whether a call or a watch was refused because a node of an earlier version does not know the query parameter `undefined`. */
-export function knowsNoUndefined(error: unknown): boolean {
-  return (
-    error instanceof HalleyError && error.code === 'REQUEST_INVALID' && error.message.includes('"undefined"')
-  )
 }

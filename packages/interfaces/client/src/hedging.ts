@@ -23,7 +23,6 @@ import {
   QUERIES_PATH,
   type Reply,
   type RequestOptions,
-  refusesHeader,
   type Transport,
   unknownOutcome
 } from './connection.ts'
@@ -36,7 +35,7 @@ const HEDGE_MS = 1_000
 /** Pauses stop growing after this many rounds, at about 400 ms, because an election is over within seconds. */
 const BACKOFF_ROUNDS = 3
 
-/** A pipelined call that was refused this often waits until it is first in its queue. Nodes of earlier releases refuse every pipelined call. */
+/** A pipelined call that was refused this often waits until it is first in its queue. */
 const REFUSALS = 2
 
 /** The connection to one node. */
@@ -50,8 +49,6 @@ export class Hedging implements Transport {
   readonly retryMs: number
   /** The index of the node that is asked first. */
   preferred: number
-  /** The indexes of the nodes that cannot pipeline calls, because their release lacks the header `Halley-After`. */
-  readonly unpipelined = new Set<number>()
   isClosed = false
   readonly #calls = new Set<Call>()
 
@@ -97,8 +94,6 @@ class Call {
   #followed: Lead | undefined
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
-  /** Nodes of a version without ordered objects, or without classes. */
-  readonly #outdated = new Set<number>()
   readonly #outcome = Promise.withResolvers<Reply>()
   #next: number
   #failures = 0
@@ -165,13 +160,10 @@ class Call {
   }
 
   /** Pipelines the call: sends it to the node that has the predecessor's attempt, and names the predecessor in `Halley-After`. */
-  #follow({ lead, waits }: Turn): void {
+  #follow({ lead }: Turn): void {
     if (lead === undefined || this.#attempts.has(lead.at) || this.#refusals >= REFUSALS) return
-    const isPipelined = !this.#nodes.unpipelined.has(lead.at)
-    // An older node does not report when a call that waits for a later reply has run. That reply may depend on this call, so this call is sent anyway.
-    if (!isPipelined && !waits) return
     this.#followed = lead
-    this.#attempt(lead.at, isPipelined ? { 'halley-after': lead.idempotencyKey } : {})
+    this.#attempt(lead.at, { 'halley-after': lead.idempotencyKey })
   }
 
   /** A watch and a wait for a later reply have no timeout here. They belong to one connection, and are never hedged. */
@@ -204,7 +196,7 @@ class Call {
     const { connections } = this.#nodes
     const at = connections
       .map((_, step) => (this.#next + step) % connections.length)
-      .find((at) => !this.#attempts.has(at) && !this.#outdated.has(at))
+      .find((at) => !this.#attempts.has(at))
     if (at === undefined) return
     this.#next = at + 1
     this.#attempt(at)
@@ -240,7 +232,7 @@ class Call {
     const watched = (reply: Reply) => {
       this.#hasBegun = true
       onPart?.(reply)
-      if (!isLeaderless(reply) || connections.length - this.#outdated.size === 1) return
+      if (!isLeaderless(reply) || connections.length === 1) return
       ended(reply)
       attempt.abort()
     }
@@ -282,24 +274,15 @@ class Call {
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
     const error = ownError(outcome)
-    // The node cannot pipeline, or the predecessor has not run there. After the latter, `#proceed` sends the call again when the queue moves.
-    if (error !== undefined && hasFollowed) {
-      const isOlder = refusesHeader(error, 'halley-after')
-      if (isOlder) this.#nodes.unpipelined.add(at)
-      if (isOlder || error.code === 'PRECONDITION_FAILED') {
-        if (!isOlder) this.#refusals++
-        this.#mayHaveRun ||= error.details.outcome !== undefined
-        this.#next = this.#nodes.preferred
-        if (isOlder || turn?.previous === undefined) this.#sendIn(0)
-        return
-      }
+    // The predecessor has not run at that node. `#proceed` sends the call again when the queue moves.
+    if (hasFollowed && error?.code === 'PRECONDITION_FAILED') {
+      this.#refusals++
+      this.#mayHaveRun ||= error.details.outcome !== undefined
+      this.#next = this.#nodes.preferred
+      if (turn?.previous === undefined) this.#sendIn(0)
+      return
     }
     if (error !== undefined) {
-      const absent = error.code === 'ROUTE_UNKNOWN' ? absentFeature(this.#http) : undefined
-      if (absent !== undefined) {
-        this.#outdated.add(at)
-        return this.#retry(at, absent)
-      }
       // The write has missed its quorum, but an always-writable instance keeps the change.
       if (error.code === 'WRITE_QUORUM_UNMET') return this.#fail(inDoubt(error))
       // Status 503 is a fault of this node that another may not have. The request has an id, so it is safe to try there.
@@ -338,7 +321,7 @@ class Call {
     const { timeoutMs, onPart } = this.#terms
     const isOverdue =
       timeoutMs === Infinity && onPart === undefined && steadyMs() - this.#firstFailureMs > nodes.retryMs
-    if (isOverdue || this.#outdated.size === count) return this.#giveUp()
+    if (isOverdue) return this.#giveUp()
     // All nodes are tried without delay, and then again with backoff.
     const rounds = ++this.#failures / count
     const pauseMs = Number.isInteger(rounds) ? jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
@@ -370,14 +353,13 @@ class Call {
 
 /** Whether an error should be reported instead of an earlier one. Why a connection fails is known only after some attempts (diagnosis.ts). */
 function saysMore(error: HalleyError, earlier: HalleyError): boolean {
-  if (isAboutCluster(error) || causeOf(earlier) === 'version') return true
+  if (isAboutCluster(error)) return true
   return error.cause !== undefined && !isAboutCluster(earlier) && earlier.details.outcome === undefined
 }
 
-/** Whether the error says more than that one node is gone or old. */
+/** Whether the error says more than that one node is gone. */
 function isAboutCluster(error: HalleyError): boolean {
-  const cause = causeOf(error)
-  return cause !== 'connection' && cause !== 'version'
+  return causeOf(error) !== 'connection'
 }
 
 /** The error in an answer, unless a method threw it: that is a result like any other, whatever its code. */
@@ -395,13 +377,4 @@ function unsent(failure: HalleyError | undefined): HalleyError {
 
 function isLeaderless(reply: Reply): boolean {
   return reply.status >= 400 && causeOf(errorOf(reply)) === 'leader'
-}
-
-/** The error for a node that does not know the request's path, if a later release has added that path. */
-function absentFeature(http: HttpRequest): HalleyError | undefined {
-  const lacks = (code: string, what: string) =>
-    new HalleyError(code, `the node runs a version of Halley without ${what}; update it`)
-  if (isForClass(http)) return lacks('CLASSES_ABSENT', 'classes')
-  if (http.path.startsWith(QUERIES_PATH)) return lacks('CLASSES_ABSENT', 'indexes')
-  return http.path.startsWith('/v1/ordered/') ? lacks('ORDERED_ABSENT', 'ordered objects') : undefined
 }

@@ -2,12 +2,13 @@
 // the payload `[method, ...arguments]`, and that is what a user signs. `client.queries(…)` does the same for query functions, with the key
 // `CLASS/`.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
-import { markUndefined, withoutUndefined } from '@halley/model/arguments'
+import { markUndefined } from '@halley/model/arguments'
 import { Numbering } from '@halley/model/sessions'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH, QUERIES_PATH, type Reply, withQuery } from './connection.ts'
 import { decoded, HalleyError, invalidAnswer } from './errors.ts'
-import { checkKey, checkOptions } from './limits.ts'
+import { checkKey } from './limits.ts'
+import { checkOptions } from './options.ts'
 import type { ObjectOptions, QueryOptions } from './types.ts'
 import { randomId } from './user.ts'
 import { fromJson, toJson } from './values.ts'
@@ -32,8 +33,8 @@ export class Instances {
     checkOptions('object', options)
     return remote(
       {
-        call: async (method, args) => this.#call(name, requestsOf(name, id, method, args), options),
-        watch: (method, args) => this.#watch(() => requestsOf(name, id, method, args), options.signal)
+        call: async (method, args) => this.#call(name, requestOf(name, id, method, args), options),
+        watch: (method, args) => this.#watch(() => requestOf(name, id, method, args), options.signal)
       },
       { client: this, names: ['object', name, id] }
     )
@@ -51,18 +52,15 @@ export class Instances {
           const reply = await this.#caller.ask(http, signed, terms)
           return decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined))
         },
-        watch: (called, args) => this.#watch(() => [requestOf(name, QUERIES, called, args)], signal)
+        watch: (called, args) => this.#watch(() => requestOf(name, QUERIES, called, args), signal)
       },
       { client: this, names: ['queries', name] }
     ) as unknown as RemoteQueries<Class>
   }
 
-  #watch(requests: () => ReturnType<typeof requestsOf>, signal: AbortSignal | undefined) {
+  #watch(request: () => CallRequest, signal: AbortSignal | undefined) {
     return this.#caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
-      request: () => {
-        const [request, earlier] = requests()
-        return { ...watchOf(request), earlier: earlier && watchOf(earlier) }
-      },
+      request: () => watchOf(request()),
       initial: {},
       decode: ({ value, isProvisional }) => ({
         value: resultOf(value),
@@ -74,13 +72,10 @@ export class Instances {
 
   async #call(
     name: string,
-    [request, earlier]: ReturnType<typeof requestsOf>,
+    { path, query, body, signed }: CallRequest,
     { wait, signal }: ObjectOptions
   ): Promise<unknown> {
-    const postOf = ({ path, query, body, signed }: CallRequest) => {
-      const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
-      return { http: { method: 'POST', path: target, body }, signed } as const
-    }
+    const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
     // A call with `wait` is not numbered. It may be open for minutes, and would keep the client from telling nodes to drop the answers to later calls.
     const numbered = wait === undefined && this.#numbered.has(name) ? this.#session?.begin() : undefined
     const terms = {
@@ -94,7 +89,7 @@ export class Instances {
     }
     let reply: Reply
     try {
-      reply = await this.#caller.call(postOf(request), earlier && postOf(earlier), terms)
+      reply = await this.#caller.call({ method: 'POST', path: target, body }, signed, terms)
     } finally {
       if (numbered !== undefined) this.#session?.finish(numbered.number)
     }
@@ -114,17 +109,6 @@ function resultOf(json: unknown): unknown {
 }
 
 type CallRequest = ReturnType<typeof requestOf>
-
-/** The request and, if it has undefined arguments, the one for nodes of earlier versions. */
-function requestsOf(
-  name: string,
-  id: string,
-  method: string,
-  args: readonly unknown[]
-): [CallRequest, CallRequest?] {
-  const request = requestOf(name, id, method, args)
-  return args.includes(undefined) ? [request, requestOf(name, id, method, withoutUndefined(args))] : [request]
-}
 
 /** Stands in for the id in the request of a query function. */
 const QUERIES = Symbol()

@@ -7,7 +7,8 @@ import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
-import { checkCode, checkKey, checkOptions, warnOfCode } from './limits.ts'
+import { checkCode, checkKey, warnOfCode } from './limits.ts'
+import { checkOptions } from './options.ts'
 import type {
   Change,
   DeleteOptions,
@@ -77,8 +78,8 @@ export class KeySpace {
     try {
       reply = await ask((ownCopy ?? repeatable) && !this.#isOrdered)
     } catch (error) {
-      // The get may have run, and the nodes cannot recognise a retry, for example because they run an earlier release of Halley. It is repeated
-      // only if the object has no `onGet`, because it then has no effect.
+      // The get may have run, and the nodes cannot tell. It is repeated only if the object has no `onGet`,
+      // because it then has no effect.
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
       // If the inspection fails too, the get is still in doubt.
@@ -261,7 +262,7 @@ export class KeySpace {
     const { versions, quorum = { n: 1, r: 1, w: 1 } } = inspected
     const isWhole =
       Array.isArray(versions) &&
-      versions.every((one) => Array.isArray(one?.handlers) && Number.isFinite(one.expiresAt ?? 0)) &&
+      versions.every((one) => Array.isArray(one?.handlers)) &&
       [quorum?.n, quorum?.r, quorum?.w].every(Number.isInteger)
     if (isWhole) return inspected
     throw invalidAnswer('it does not describe the versions of an object')

@@ -1,9 +1,7 @@
-// Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
+// Refuses keys and values that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
-import type { RoomOptions } from '@halley/aso/room'
-import { type OptionNames, unknownOption, warnOnce } from '@halley/model/spelling'
+import { warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
-import type * as Types from './types.ts'
 
 const warn = warnOnce((line) => console.warn(line))
 
@@ -47,43 +45,6 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
       used,
       allowed
     })
-}
-
-const EXPECTED = { signal: true, pin: true, ownedBy: true } as const
-const CONDITIONAL = { ...EXPECTED, repeatable: true, ifMatch: true, ifNoneMatch: true } as const
-const WRITE = { ...CONDITIONAL, update: true, ifAbsent: true } as const
-const CODE = { code: true, signature: true, ownerKey: true, owned: true, handTo: true, adopt: true } as const
-const KEPT = { n: true, r: true, w: true, ttl: true } as const
-
-const METHODS = {
-  get: {
-    ...EXPECTED,
-    repeatable: true,
-    payload: true,
-    wait: true,
-    ownCopy: true
-  } satisfies OptionNames<Types.GetOptions>,
-  watch: { ...EXPECTED, payload: true } satisfies OptionNames<Types.WatchOptions>,
-  put: { ...WRITE, ...KEPT, ...CODE, value: true, context: true } satisfies OptionNames<Types.PutOptions>,
-  set: { ...WRITE, ...KEPT } satisfies OptionNames<Types.SetOptions>,
-  deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<Types.DeployOptions>,
-  update: { ...KEPT, signal: true } satisfies OptionNames<Types.UpdateOptions>,
-  delete: { ...CONDITIONAL, payload: true, context: true } satisfies OptionNames<Types.DeleteOptions>,
-  object: { wait: true, signal: true } satisfies OptionNames<Types.ObjectOptions>,
-  queries: { signal: true } satisfies OptionNames<Types.QueryOptions>,
-  workflow: { signal: true },
-  room: { presence: true, args: true, keepTrying: true } satisfies OptionNames<RoomOptions>
-}
-
-/** If a misspelt condition were ignored, the request would run unrestricted. @throws HalleyError REQUEST_INVALID */
-export function checkOptions(method: keyof typeof METHODS, options: object): void {
-  refuseUnknown(method, options, METHODS[method])
-}
-
-/** @throws HalleyError REQUEST_INVALID */
-export function refuseUnknown(owner: string, options: object, known: object): void {
-  const fault = unknownOption(owner, options, known)
-  if (fault !== undefined) throw new HalleyError('REQUEST_INVALID', fault)
 }
 
 /** @throws HalleyError CODE_TOO_LARGE */

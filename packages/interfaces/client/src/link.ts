@@ -50,12 +50,12 @@ export const TIMEOUTS = {
 }
 
 /**
- * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks for dates, maps and sets in their own
- * JSON forms. Nodes of earlier releases accept both, and send what they support.
+ * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks for
+ * dates, maps and sets in their own JSON forms.
  */
 const PROTOCOLS = ['halley.pieces', 'halley.types']
 
-/** For nodes that report no progress: a request is expected to arrive at least at this rate, 128 kbit/s. */
+/** Until the node has reported progress, a request is expected to arrive at this rate, 128 kbit/s. */
 const CHARACTERS_PER_MS = 16
 
 /** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
@@ -70,8 +70,6 @@ const CONGESTED_BYTES = 256 * 1024
 export class Link<Request extends LinkRequestOptions> {
   isOpen = false
   hasOpened = false
-  /** False once the node has refused the id of a request: it runs an earlier version. */
-  takesIds = true
   /** Requests without an answer, by their ids. */
   readonly sent = new Map<number, Request>()
   /** How many of the requests in `sent` have a timeout: all but watches and those that wait for a later reply. */
@@ -83,7 +81,7 @@ export class Link<Request extends LinkRequestOptions> {
   #isClosed = false
   #lastReceivedMs = steadyMs()
   #pingedMs: number | undefined
-  /** Pings count down from 0. Older nodes close the connection if an id is used twice at a time. */
+  /** Pings count down from 0, so that an answer says which one has arrived. */
   #pingId = 1
   #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */

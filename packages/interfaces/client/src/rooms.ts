@@ -24,8 +24,8 @@ import { checked, decoded, errorOf, HalleyError, invalidAnswer, retryAfterMs } f
 import type { Hedging, Node } from './hedging.ts'
 import { requestOf } from './instances.ts'
 import { hasSignedOut, identityOf, Jwts, type Login } from './jwt.ts'
-import { checkOptions } from './limits.ts'
 import type { Channel } from './link.ts'
+import { checkOptions } from './options.ts'
 import { pauseAfter } from './recovery.ts'
 import { RoomCalls } from './room-calls.ts'
 import { randomId } from './user.ts'
@@ -335,10 +335,6 @@ class Joined implements RoomLink {
         : new HalleyError('JWT_UNAVAILABLE', `the function \`jwt\` has failed: ${why}`)
     const { code, details } = error
     if (this.#target.init.closed.aborted) return { type: 'left', reason: 'left' }
-    if (code === 'ROUTE_UNKNOWN' && details.reason === undefined) {
-      const message = 'the node runs a version of Halley without rooms; update it'
-      return { type: 'left', reason: 'refused', error: new HalleyError('ROOMS_ABSENT', message) }
-    }
     // Another node may answer properly, and the application's function `jwt` may work again.
     const isRetryable = recoveryOf(error) === 'now' || code === 'JWT_UNAVAILABLE'
     const isLost = details.reason === undefined ? isRetryable : details.reason === 'lost'

@@ -1,7 +1,7 @@
 // The client's `update`: optimistic concurrency control. It reads a value, changes it, and writes it back on condition that nobody has
 // written meanwhile. Nothing but the value changes: no concurrent version is dropped unread, and the lifetime and N, R and W stay as they
 // are.
-import { steadyMs, wallMs } from '@halley/clock'
+import { steadyMs } from '@halley/clock'
 import { pause } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import type { GetResult, SetOptions, Updated, UpdateOptions, WriteResult } from './types.ts'
@@ -9,11 +9,7 @@ import { toJson } from './values.ts'
 
 /** What the client needs of an inspection. */
 export interface Inspected {
-  readonly versions: readonly {
-    readonly kind: 'value' | 'tombstone'
-    readonly handlers: readonly string[]
-    readonly expiresAt?: number
-  }[]
+  readonly versions: readonly { readonly handlers: readonly string[] }[]
   /** Absent if there is no object. */
   readonly quorum?: { readonly n: number; readonly r: number; readonly w: number }
 }
@@ -32,7 +28,8 @@ export async function update<T>(
   timeoutMs: number
 ): Promise<Updated<T>> {
   const endMs = steadyMs() + timeoutMs
-  const { ttl = 'keep', n, r, w } = options
+  const { ttl = 'keep', ...others } = options
+  const { n, r, w } = others
   const isValueOnly = ttl === 'keep' && (n ?? r ?? w) === undefined
   for (let attempts = 0; ; attempts++) {
     const read = await object.get()
@@ -42,8 +39,10 @@ export async function update<T>(
     const value = await applyChange(change, before, siblings)
     if (textOf(value) === unchanged) return updated(value, read)
     try {
-      const terms = found ? { ...(await quorumFor(object, options)), ifMatch: context } : { ifAbsent: true }
-      const written = await replace(object, value, { ...options, ...terms, ttl })
+      const terms = found
+        ? { ...(await quorumFor(object, options)), ifMatch: context, ttl }
+        : { ifAbsent: true, ...(ttl !== 'keep' && { ttl }) }
+      const written = await object.set(value, { ...others, ...terms })
       return updated(value, written)
     } catch (error) {
       if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
@@ -95,21 +94,6 @@ async function quorumFor<T>(object: KeyOperations<T>, { n, r, w }: UpdateOptions
   if (quorum === undefined) return {}
   const copies = n ?? quorum.n
   return { n: copies, r: r ?? Math.min(quorum.r, copies), w: w ?? Math.min(quorum.w, copies) }
-}
-
-/** Nodes of earlier versions cannot keep a lifetime. They are given what is left of it, by the clock of this client. */
-async function replace<T>(object: KeyOperations<T>, value: T, options: SetOptions): Promise<WriteResult> {
-  const { ttl, ...others } = options
-  if (ttl !== 'keep') return object.set(value, options)
-  if (options.ifAbsent) return object.set(value, others)
-  try {
-    return await object.set(value, options)
-  } catch (error) {
-    if (!hasCode(error, 'DURATION_INVALID') && !hasCode(error, 'CONDITIONS_UNSUPPORTED')) throw error
-    const values = (await object.inspect()).versions.filter(({ kind }) => kind === 'value')
-    const end = Math.max(...values.map(({ expiresAt }) => expiresAt ?? Infinity))
-    return object.set(value, end === Infinity ? others : { ...others, ttl: Math.max(1, end - wallMs()) })
-  }
 }
 
 function textOf(value: unknown): string {

@@ -57,7 +57,6 @@ function signerOf(user: User): Signer {
 export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
   const req = hexOf(await signerOf(user).hash(bytesOf(textOf(signed))))
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
-  // Nodes of earlier versions accept no other header.
   const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)].map((json) => toBase64Url(bytesOf(json))).join('.')
   return `${text}.${await signText(user, text)}`
 }

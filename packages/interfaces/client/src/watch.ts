@@ -5,7 +5,7 @@
 import { recoveryOf } from '@halley/model/recovery'
 import { causeOf } from '@halley/model/retries'
 import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
-import { decoded, errorOf, HalleyError, invalidAnswer, knowsNoUndefined } from './errors.ts'
+import { decoded, errorOf, HalleyError, invalidAnswer } from './errors.ts'
 import { identityOf, type Jwts, type Login } from './jwt.ts'
 import { applyPatch } from './patch.ts'
 import { pauseAfter } from './recovery.ts'
@@ -18,8 +18,8 @@ const SIGNED_MS = 240_000
 type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
 
 export interface Watched<State> {
-  /** Builds the request; if it throws, the watch ends. `earlier` is the request for older nodes, which do not support `undefined` as an argument. */
-  request(): WatchRequest & { readonly earlier?: WatchRequest | undefined }
+  /** Builds the request; if it throws, the watch ends. */
+  request(): WatchRequest
   /** Accompanies an error that comes before the first state. */
   readonly initial: State
   decode(body: Reply['body']): State
@@ -48,7 +48,6 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #identity: Login['identity']
   /** The user has changed during this round. */
   #hasNewLogin = false
-  #takesPatches = true
   /** A node has accepted the watch. From then on, a temporary error does not end it. */
   #hasBegun = false
   /** Consecutive rounds that ended because a node refused the JWT. */
@@ -77,7 +76,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   }
 
   async #run(): Promise<void> {
-    let request = this.#watched.request()
+    const request = this.#watched.request()
     const signals = [this.#watched.signal, this.#client.closed]
     if (signals.some((signal) => signal?.aborted)) return
     const ended = AbortSignal.any(signals.filter((signal) => signal !== undefined))
@@ -86,11 +85,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     try {
       while (!this.#isStopped) {
         this.#round = new AbortController()
-        const error = await this.#ask(request).catch((error) => {
-          if (request.earlier === undefined || !knowsNoUndefined(error)) return this.#failed(error)
-          request = request.earlier
-          return undefined
-        })
+        const error = await this.#ask(request).catch((error) => this.#failed(error))
         // A new user's round begins at once. Any other begins after a pause, which has its own controller so that a stop or a new user can end it.
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
@@ -113,7 +108,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     const all = {
       ...headers,
       ...(jwt !== undefined && { 'halley-jwt': jwt }),
-      ...(this.#takesPatches && { 'halley-patches': 'true' }),
+      'halley-patches': 'true',
       ...(tag !== undefined && { 'last-event-id': tag })
     }
     const message = 'no node answers at present; the watch resumes when one does'
@@ -176,9 +171,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     const continuesElsewhere = cause === 'connection' || cause === 'leader'
     const mayRenew = this.#client.jwts?.isRenewable && recovery === 'login'
     const isRetryable = mayRenew || recovery === 'now' || recovery === 'later'
-    // A node of an earlier version sends only whole values.
-    if (code === 'REQUEST_INVALID' && this.#takesPatches) this.#takesPatches = false
-    else if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
+    if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
     else if (!continuesElsewhere) {
       // At the start, the error is thrown, so that a program with a mistake fails.
       const isEstablished = this.#hasBegun || this.#isInterrupted

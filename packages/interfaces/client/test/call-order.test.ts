@@ -219,20 +219,6 @@ test('the order of calls', async (t) => {
     assert.deepEqual(await Promise.all(outcomes), [1, 'offline', 'aborted', 2])
   })
 
-  await t.test('a gateway of an earlier version gets one call at a time', async (t) => {
-    const error = { code: 'REQUEST_INVALID', message: 'unknown header "halley-after"; allowed: halley-jwt' }
-    const request = ({ id, headers }: Frame, near: WebSocket) => {
-      if (headers?.['halley-after'] === undefined) return true
-      near.send(JSON.stringify({ id, status: 400, body: { error } }))
-      return false
-    }
-    const client = connect(t, { nodes: await relay(t, await serve(t, 'a'), { request }) })
-    await checkOrder(client.object('ordered', 'older'))
-    const waiting = client.object<Log>('ordered', 'older-waits', { wait: '1m' }).next()
-    const log = client.object<Log>('ordered', 'older-waits')
-    assert.deepEqual(await Promise.all([waiting, log.add()]), [1, [1, null]])
-  })
-
   await t.test('numbered calls keep their order, and run once, when the client fails over', async (t) => {
     const ids: string[] = []
     let answers = 0

@@ -8,7 +8,6 @@ import { steadyMs } from '@halley/clock'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { createClient } from '../src/client.ts'
 import { Connection, type Reply } from '../src/connection.ts'
-import { createUser } from '../src/keys.ts'
 import { Link, TIMEOUTS } from '../src/link.ts'
 
 /** What is in a message. */
@@ -119,58 +118,6 @@ test('a retry has the id of its request and says how old that is', async (t) => 
   assert.deepEqual(first, { 'idempotency-key': 'one', 'halley-elapsed': '0' })
   assert.equal(retry?.['idempotency-key'], 'one')
   assert.ok(Number(retry?.['halley-elapsed']) > 0)
-})
-
-test('a node of an earlier version gets no ids, and no retry that could take effect twice', async (t) => {
-  let handlers: string[] = []
-  let [runs, losesNext] = [0, false]
-  const node = await serve(t, ({ path, headers = {} }, socket) => {
-    const message = 'unknown header "idempotency-key"; allowed: halley-pin'
-    if ('idempotency-key' in headers)
-      return { status: 400, body: { error: { code: 'REQUEST_INVALID', message } } }
-    if (path === '/v1/hello') return { status: 404, body: { error: { code: 'ROUTE_UNKNOWN', message: '' } } }
-    if (path?.endsWith('/inspect')) return { body: { versions: [{ handlers }] } }
-    runs++
-    if (!losesNext) return { body: { value: 'there', versions: [] } }
-    losesNext = false
-    return void socket.terminate()
-  })
-  const client = createClient({ nodes: node.url, user: await createUser() })
-  t.after(() => client.close())
-  const lost = async (call: () => Promise<{ readonly value?: unknown }>) => {
-    ;[runs, losesNext] = [0, true]
-    return [
-      await call().then(
-        ({ value }) => value,
-        ({ code }) => code
-      ),
-      runs
-    ]
-  }
-  assert.deepEqual(await lost(() => client.get('k')), ['there', 2])
-  assert.deepEqual(await lost(() => client.put('k', { value: 1, ifMatch: 'seen' })), ['there', 2])
-  assert.deepEqual(await lost(() => client.put('k', { value: 1, repeatable: true })), ['there', 2])
-  assert.deepEqual(await lost(() => client.put('k', { value: 1, context: 'seen' })), ['TIMEOUT', 1])
-  handlers = ['onGet']
-  assert.deepEqual(await lost(() => client.get('k')), ['TIMEOUT', 1])
-})
-
-test('an update keeps the lifetime at a node of an earlier version', async (t) => {
-  const expiresAt = Date.now() + 3_600_000
-  const node = await serve(t, ({ path, body }) => {
-    if (body?.ttl === 'keep')
-      return { status: 400, body: { error: { code: 'DURATION_INVALID', message: '' } } }
-    return {
-      body: path?.endsWith('/inspect')
-        ? { versions: [{ kind: 'value', handlers: [], expiresAt }] }
-        : { value: 1, versions: [] }
-    }
-  })
-  const client = createClient({ nodes: node.url })
-  t.after(() => client.close())
-  await client.update('k', () => 2)
-  const ttl = Number(node.taken.at(-1)?.body?.ttl)
-  assert.ok(ttl >= expiresAt - Date.now() && ttl <= 3_600_000, `${ttl}`)
 })
 
 test('a watcher leaves a node that hangs within five seconds, and not one whose answer comes slowly', async (t) => {

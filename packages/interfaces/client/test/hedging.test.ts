@@ -2,11 +2,9 @@
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
 import { after, before, type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, HalleyError, type HalleyNode, type OrderedObjects } from 'halley'
-import { WebSocketServer } from 'ws'
 import { until } from '../../../../test/support/wait.ts'
 import { createClient, type KeySpace } from '../src/index.ts'
 
@@ -140,25 +138,6 @@ test('a watch leaves a node without a majority', async (t) => {
   await until(() => last === 2)
   await states.return?.()
   await following
-})
-
-test('a node without ordered objects or classes is skipped, or named as the cause', async (t) => {
-  const old = new WebSocketServer({ host: '127.0.0.1', port: 0 })
-  t.after(() => old.close())
-  const body = { error: { code: 'ROUTE_UNKNOWN', message: 'there is no such path' } }
-  old.on('connection', (socket) =>
-    socket.on('message', (text) =>
-      socket.send(JSON.stringify({ id: JSON.parse(String(text)).id, status: 404, body }))
-    )
-  )
-  await once(old, 'listening')
-  const url = `http://127.0.0.1:${(old.address() as AddressInfo).port}`
-  await assert.rejects(connect(t, [url]).get('key'), { code: 'ORDERED_ABSENT' })
-  await assert.rejects(connect(t, [url]).watch('key').next(), { code: 'ORDERED_ABSENT' })
-  const client = createClient({ nodes: url })
-  t.after(() => client.close())
-  await assert.rejects(client.object<{ book(): void }>('seats', 'a').book(), { code: 'CLASSES_ABSENT' })
-  assert.equal((await connect(t, [url, await serve(t)]).get('key')).found, false)
 })
 
 test('each number is handed out once while the leader, which the client talks to, stops', async (t) => {

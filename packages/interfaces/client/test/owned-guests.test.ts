@@ -101,7 +101,7 @@ test('a peer’s record costs nothing for entries that the copy would not take',
   )
 })
 
-test('homes agree in any order of records, and keep what exceeds guestBytes, as earlier releases do', async () => {
+test('homes agree in any order of records, and keep what exceeds guestBytes', async () => {
   const book = await newBook({ validator, guestBytes: 300 })
   const open = await home.node.owned.read(book)
   assert.deepEqual(Object.keys(parseRules(open[0]?.body ?? '') ?? {}), ['validator', 'history'])

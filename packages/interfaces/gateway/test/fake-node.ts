@@ -23,11 +23,11 @@ import {
   type RepairReport,
   type RingView,
   type SetOptions,
-  TIMING_BOUNDS,
   type Value,
   type WatchOptions,
   type WriteResult
 } from 'halley'
+import { TIMING_BOUNDS } from 'halley/internal'
 
 const USAGE = { instructions: 31, steps: 7, memory: 1_000 }
 
@@ -83,7 +83,13 @@ const BUCKETS = TIMING_BOUNDS.map((bound): number => (bound === 0.001 ? 2 : 0)).
 
 const COUNTED: CopiesView = { objects: 1_000, short: [12, 3], unknown: 0 }
 
-const HEALTHY: HealthView = { summary: 'all is well', copies: COUNTED, beforeStop: [], warnings: [] }
+const HEALTHY: HealthView = {
+  summary: 'all is well',
+  copies: COUNTED,
+  beforeStop: [],
+  warnings: [],
+  problems: []
+}
 
 export const NO_HINTS: HintsView = {
   copies: 0,
@@ -335,12 +341,13 @@ export class FakeNode implements HalleyNode {
       placement: 'xor' as const,
       quorum: { n: 3, r: 2, w: 2 },
       programs: {
-        ...{ version: '0.2.0', forms: 2, readByAll: 1 },
-        others: [{ version: '0.1.0', forms: 1, nodes: 1 }]
+        ...{ version: '1.2.0', forms: 2, readByAll: 1 },
+        others: [{ version: '1.1.0', forms: 1, nodes: 1 }]
       },
       peers: 1,
       coordinates: this.coordinates(),
       warnings: [],
+      problems: [],
       copies: COUNTED,
       disk: { databaseBytes: 70_000, freeBytes: 1_000_000 },
       records: 2,

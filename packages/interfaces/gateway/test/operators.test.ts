@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { COUNTERS } from 'halley'
+import { COUNTERS } from 'halley/internal'
 import manifest from '../package.json' with { type: 'json' }
 import { NO_HINTS } from './fake-node.ts'
 import { served } from './served.ts'

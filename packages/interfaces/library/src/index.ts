@@ -91,18 +91,16 @@ export {
   type ExportedRows,
   type ExportedVersion,
   type ExportPage,
-  exportLine,
   HalleyError,
   type OperatorKey,
   type OwnerRequest,
   proveOwner,
   signCode,
   signText,
-  TIMING_BOUNDS,
   type Timing
 } from '@halley/local-client'
 export type { Coordinate, SignedEntry, Usage, Value } from '@halley/model'
-export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
+export { distance, parseDuration } from '@halley/model'
 export type { HealthNotice, HealthProblem } from '@halley/model/problems'
 export { retryOf } from '@halley/model/retries'
 export type {
@@ -140,7 +138,7 @@ export type { KeysOptions } from './api/keys-options.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'
-export { COUNTERS, type CounterName, TROUBLE } from './health/counters.ts'
+export type { CounterName } from './health/counters.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { createNode } from './start/create-node.ts'
 export type { CreateNodeOptions } from './start/options.ts'
@@ -153,21 +151,3 @@ export type {
   SwarmSocket
 } from './topics/swarm/api.ts'
 export type { FindOptions, JoinableTopics, TopicPeer, Topics } from './topics/topics.ts'
-
-// ── released helpers ──
-// Halley's own packages import these from internal.ts, where new ones go too. They are also here because they have been released.
-
-export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
-export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
-export { readCopies, readSends, saveCopy, surveyCopies } from './backup/folder.ts'
-
-// ── internal ──
-// The test network and the console assemble nodes from these parts. They are no part of the documented API, but they have been released,
-// so they stay. What is added to them is not promised (test/interfaces/report.ts).
-
-export type { ClassParts } from '@halley/classes'
-export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
-export { type Asked, Client, Logs, Operators } from '@halley/local-client'
-export { orderedObjects } from './api/released-ordered.ts'
-export { GetCache as Recollections } from './driver/caches/get-cache.ts'
-export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'

@@ -1,5 +1,4 @@
-// halley/internal: the helpers that only Halley's own packages need. Programs cannot import this entry, so nothing in it is a promise. index.ts also
-// exports those that were released before it existed.
+// halley/internal: what only Halley's own packages need. Programs cannot import this entry.
 
 export type { ClassParts } from '@halley/classes'
 export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
@@ -7,10 +6,12 @@ export {
   type Asked,
   Client,
   directlyTo,
+  exportLine,
   Logs,
   Operators,
   type SendDirectly,
   type Sender,
+  TIMING_BOUNDS,
   toGetResult,
   toWriteResult
 } from '@halley/local-client'
@@ -18,3 +19,4 @@ export { hasDescriptorsFor, machineAddresses } from '@halley/network/machine'
 export { listenUdp, type UdpListener, type UdpOptions, type UdpReceiver } from '@halley/network/udp'
 export { readCopies, readSends, saveCopy, surveyCopies } from './backup/folder.ts'
 export { evaluate, evaluateJob } from './driver/handlers/evaluate.ts'
+export { COUNTERS, TROUBLE } from './health/counters.ts'

@@ -4,7 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { createNode, type ExportedObject, readCopies } from '../src/index.ts'
+import { createNode, type ExportedObject } from '../src/index.ts'
+import { readCopies } from '../src/internal.ts'
 
 test('copies of several nodes are merged, and an object is lost only if all its copies are damaged', async (t) => {
   const folder = temporaryFolder(t)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { Counters, countInvocation } from '@halley/local-client'
 import { createSandbox } from '@halley/sandbox'
-import { COUNTERS } from 'halley'
+import { COUNTERS } from 'halley/internal'
 import { createCluster } from './memory-cluster.ts'
 
 const PACKAGES = join(import.meta.dirname, '../../..')

@@ -4,7 +4,8 @@ import { test } from 'node:test'
 import { CLASS_BYTES, DEPLOYED_CLASS_BYTES } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
-import { type HalleyNode, NodeClasses } from '../src/index.ts'
+import type { HalleyNode } from '../src/index.ts'
+import { NodeClasses } from '../src/internal.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 interface Atlas {

@@ -10,7 +10,8 @@ import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { nonEmpty } from '../../../../test/support/non-empty.ts'
 import { until } from '../../../../test/support/wait.ts'
-import { type ExportedSend, readCopies, readSends, saveCopy } from '../src/index.ts'
+import type { ExportedSend } from '../src/index.ts'
+import { readCopies, readSends, saveCopy } from '../src/internal.ts'
 import { damage, IMPATIENT, Nodes, PRECIOUS } from './ordered-nodes.ts'
 
 /** Saves the folder of a node that runs. The returned function puts that in place of the folder, once the node has stopped. */

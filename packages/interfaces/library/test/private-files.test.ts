@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'node:test'
-import { createNode, saveCopy } from '../src/index.ts'
+import { createNode } from '../src/index.ts'
+import { saveCopy } from '../src/internal.ts'
 
 const skip = process.platform === 'win32' && 'Windows has no file modes'
 

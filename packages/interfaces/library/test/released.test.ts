@@ -7,7 +7,8 @@ import { RELEASED_FOLDERS, unpackReleased } from '../../../dht/storage/test/rele
 import { withFolder } from '../../../dht/storage/test/words.ts'
 import { listKeys } from '../src/api/keys.ts'
 import { read } from '../src/driver/disk/disk.ts'
-import { type ExportedVersion, readCopies } from '../src/index.ts'
+import type { ExportedVersion } from '../src/index.ts'
+import { readCopies } from '../src/internal.ts'
 import { clusters } from './memory-cluster.ts'
 
 for (const name of RELEASED_FOLDERS)

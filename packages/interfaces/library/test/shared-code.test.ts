@@ -9,7 +9,8 @@ import { openLmdbStorage, SHARED_CODE_MARK, type Storage } from '@halley/storage
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { load } from '../src/driver/disk/disk.ts'
-import { createNode, readCopies, saveCopy } from '../src/index.ts'
+import { createNode } from '../src/index.ts'
+import { readCopies, saveCopy } from '../src/internal.ts'
 import { type Cluster, clusters } from './memory-cluster.ts'
 
 const COUNTER = 'export default { n: 0, onUpdate() { this.n++ }, onGet() { return this.n } }'

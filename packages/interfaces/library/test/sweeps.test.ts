@@ -9,7 +9,8 @@ import { type Counter, counterCode, MERGING } from '../../../../test/support/cla
 import { nonEmpty } from '../../../../test/support/non-empty.ts'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
-import { type ExportedObject, type HalleyNode, type ObjectStore, saveCopy } from '../src/index.ts'
+import type { ExportedObject, HalleyNode, ObjectStore } from '../src/index.ts'
+import { saveCopy } from '../src/internal.ts'
 import { Nodes } from './ordered-nodes.ts'
 
 const KINDS = { counter: '', merging: MERGING }

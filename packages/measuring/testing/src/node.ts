@@ -188,7 +188,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       importCatalog: (...entry) => time.during(classes.arrivals.importCatalog(...entry)),
       admit: (...entry) => time.during(classes.arrivals.admit(...entry)),
       importing: (...step) => time.during(classes.arrivals.importing(...step)),
-      raising: { wall: () => simulation.clock(id), mayRaise: () => true },
+      raising: { wall: () => simulation.clock(id) },
       recovered: () => time.during(classes.arrivals.recovered()),
       standing: { self: id, trust: init.trust },
       groups: () => simulation.groups(id)

@@ -16,10 +16,6 @@ export const CLI_ERRORS = {
     means: 'the server at that address is not a Halley node; details: status',
     advice: 'Name the HTTP address of a node, as `halley start` prints it.'
   },
-  ORDERED_ABSENT: {
-    means: 'the node runs a version without ordered objects',
-    advice: 'Update that node, or ask another one.'
-  },
   FILE_INVALID: {
     means: 'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
     advice: 'The message says which. Save text as UTF-8.'
@@ -88,10 +84,6 @@ export const CLI_ERRORS = {
       '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
     advice:
       'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.'
-  },
-  CLASSES_ABSENT: {
-    means: 'the node runs a version without classes, or without their dry runs or workflows',
-    advice: 'Update that node, or ask another one.'
   },
   UPGRADE_FAILED: {
     means:

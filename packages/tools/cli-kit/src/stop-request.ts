@@ -1,7 +1,7 @@
 // Tells a long-running command when to stop. Four things request a stop:
 //
 //   1. A signal. The first one requests a clean stop, and a second one ends the process at once. One Ctrl-C may arrive twice: from the
-//      terminal, and from npm or the launcher. So a signal within SAME_MS of the first one is ignored.
+//      terminal, and from npm. So a signal within SAME_MS of the first one is ignored.
 //   2. The end of the lifeline. A lifeline is standard input that the parent process holds open. It ends when the parent closes it or dies.
 //   3. The end of npm, if npm started the command. npm does not pass SIGTERM on, but ends alone, and the command gets another parent
 //      process. Without npm, a new parent requests nothing: somebody may have put the node into the background.

@@ -15,7 +15,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { basename, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
-import { createNode, type HalleyNode, readCopies } from 'halley'
+import { createNode, type HalleyNode } from 'halley'
+import { readCopies } from 'halley/internal'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { backUp } from '../src/backup/backup.ts'
@@ -195,7 +196,7 @@ for (const isAside of [false, true])
     for (const state of states) {
       const keys = await keysIn(state)
       seen.push(keys.join())
-      // Earlier releases restore all subfolders with a database, unless the marker is there.
+      // The marker tells that not all subfolders with a database belong to one backup.
       const copies = readdirSync(state).map((name) => join(state, name))
       if (!existsSync(join(state, 'INCOMPLETE')) && keys.join() === 'new')
         assert.equal(copies.filter((copy) => existsSync(join(copy, 'halley.mdb'))).length, 1, state)
@@ -298,7 +299,7 @@ function copiesIn(folder: string): number {
   ).length
 }
 
-/** Gives the folder a further replaced backup with its present copies, as 0.8.0 left one for each run. */
+/** Gives the folder a further replaced backup with its present copies: a stored folder may have many. */
 function leaveReplaced(folder: string, second: number): string {
   const aside = join(folder, `replaced-2026-05-01T03-00-0${second}.000Z`)
   for (const copy of readBackup(folder).copies) cpSync(copy, join(aside, basename(copy)), { recursive: true })

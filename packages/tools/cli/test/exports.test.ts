@@ -125,13 +125,12 @@ test('small objects are imported in batches, and alone where a batch fails', asy
     return proxy.seen.filter((request) => !request.includes('dryRun')).length
   }
   assert.ok((await importAll()) < 30)
-  // As an older node answers a batch.
   proxy.handle = (_, response, pass) => {
     if (Number(response.req.headers['content-length']) < 40) return pass()
-    const error = { code: 'REQUEST_INVALID', message: 'the body has an unknown property "objects"' }
+    const error = { code: 'REQUEST_INVALID', message: 'the batch is refused' }
     response.writeHead(400, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
   }
-  assert.ok((await importAll()) < 310)
+  assert.ok((await importAll()) >= 300)
 })
 
 test('one bad object does not spoil its batch', async (t) => {

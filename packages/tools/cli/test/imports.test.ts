@@ -100,23 +100,7 @@ test('an import warns of repeated keys, and of values whose types it cannot chec
   assert.match(await warnings(plain, item({}), plain, item({})), /in 2 lines, first in line 3 \(a\)/)
 })
 
-test('a node of 0.3.0 gets plain objects, with a warning if one blocks an instance', async (t) => {
-  const { node, url, write } = await cluster(t)
-  await node.classes.deploy('counter', { code: await counterCode(1) })
-  const proxy = await startProxy(t, url)
-  const error = { code: 'REQUEST_INVALID', message: 'unknown query parameter "dryRun"' }
-  proxy.handle = (path, response, pass) =>
-    path.includes('dryRun')
-      ? response.writeHead(400, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
-      : pass()
-  const run = (...lines: object[]) => captured('import', write(lines), '--no-save', '--node', proxy.url)
-  const plain = { key: 'other/1', ordered: true, value: 1 }
-  const { err } = await run(plain, { key: 'counter/a', ordered: true, value: { count: 5 } })
-  assert.match(err, /counter\/a: .*Update the node/)
-  assert.deepEqual(await run(plain), { code: 0, out: 'imported 1 object', err: '' })
-})
-
-test('lines that 0.3.0 has stored under the name of a class are stored, with a warning', async (t) => {
+test('exported objects under the name of a class are stored, with a warning', async (t) => {
   const { node, halley, write, deployAll } = await cluster(t)
   await deployAll()
   const lost = { code: stubOf({ version: 9, hash: sha256('other') }), handlers: ['onGet'], owner: 'a' }

@@ -73,14 +73,6 @@ test('a command whose answer is lost has one effect on an ordered object', async
   assert.deepEqual([proxy.seen.length, (await node.ordered.get('counter')).value], [3, 1])
 })
 
-test('a node without ordered objects is named as the cause', async (t) => {
-  const proxy = await startProxy(t, (await start(t, SINGLE)).url)
-  proxy.handle = (_, response) =>
-    response.writeHead(404).end('{"error":{"code":"ROUTE_UNKNOWN","message":"no such path"}}')
-  for (const args of [['get', 'k', '--ordered'], ['keys', '--ordered'], ['groups'], ['recover']])
-    assert.match((await captured(...args, '--node', proxy.url)).err, /update it \(ORDERED_ABSENT\)/)
-})
-
 async function valuesOf(node: HalleyNode, key: string): Promise<unknown[]> {
   return [(await node.get(key)).value, (await node.ordered.get(key)).value]
 }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
-import { COUNTERS, type HealthView, type HintsView, type RingView, type Status, TROUBLE } from 'halley'
+import type { HealthView, HintsView, RingView, Status } from 'halley'
+import { COUNTERS, TROUBLE } from 'halley/internal'
 import { FakeNode } from '../../../interfaces/gateway/test/fake-node.ts'
 import { type Captured, captured } from './captured.ts'
 
@@ -64,16 +65,16 @@ test('status shows the CPU share that handlers have used', async (t) => {
 })
 
 test('status lists the versions of all nodes if they differ', async (t) => {
-  const program = { version: '0.3.0', forms: 3 }
+  const program = { version: '1.3.0', forms: 3 }
   const same = await printed(t, 'status', {
     status: { programs: { ...program, readByAll: 3, others: [{ ...program, nodes: 4 }] } }
   })
-  assert.match(same, /version +0\.3\.0\n/)
-  const others = [{ ...program, nodes: 2 }, { version: '0.1.0', forms: 1, nodes: 1 }, { nodes: 1 }]
+  assert.match(same, /version +1\.3\.0\n/)
+  const others = [{ ...program, nodes: 2 }, { version: '1.2.0', forms: 1, nodes: 1 }, { nodes: 1 }]
   const mixed = await printed(t, 'status', { status: { programs: { ...program, readByAll: 1, others } } })
   assert.match(
     mixed,
-    /version +0\.3\.0 \(forms 3\); not all nodes run the same:\n +2 × 0\.3\.0 \(forms 3\)\n +1 × 0\.1\.0 \(forms 1\)\n +1 × unknown/
+    /version +1\.3\.0 \(forms 3\); not all nodes run the same:\n +2 × 1\.3\.0 \(forms 3\)\n +1 × 1\.2\.0 \(forms 1\)\n +1 × unknown/
   )
 })
 
@@ -136,10 +137,15 @@ test('ring shows how many members are up, and which one answered', async (t) => 
 test('health says whether another node may be stopped, and fails with --before-stop if not', async (t) => {
   const copies = { objects: 1_000, short: [12], unknown: 0, repairedInMs: 40_000 }
   const summary = '12 objects have one copy less than they should; repaired in about 40 s'
-  const health = { summary, copies, beforeStop: [summary], warnings: ['the disk refuses writes'] }
+  const common = { kind: 'any', level: 'warn', nodes: [], remedy: 'Wait' } as const
+  const problems = [
+    { ...common, message: summary, effects: ['degraded'] },
+    { ...common, message: 'the disk refuses writes', effects: [] }
+  ] as const
+  const health = { summary, copies, problems, beforeStop: [summary], warnings: ['the disk refuses writes'] }
   assert.equal(
     await printed(t, 'health', { health }),
-    `${summary}\n  next stop  stop no other node now\n  warnings   the disk refuses writes`
+    `${summary}\n  what to do  Wait\n  next stop   stop no other node now\n  warnings    the disk refuses writes`
   )
   const early = await answered(t, ['health', '--before-stop'], { health })
   assert.deepEqual([early.code, early.out], [1, ''])
@@ -158,7 +164,8 @@ test('repair --all --wait ends when no object lacks a copy, and shows the progre
     summary: `${short[0] ?? 0} objects lack a copy`,
     copies: { objects: 1_000, short, unknown: 0 },
     beforeStop: [],
-    warnings: []
+    warnings: [],
+    problems: []
   }))
   const { code, out } = await answered(t, ['repair', '--all', '--wait'], {
     health: () => states.shift() as HealthView
@@ -172,7 +179,8 @@ test('health --check fails if requests would', async (t) => {
     summary: 'fine',
     copies: { objects: 0, short: [], unknown: 0 },
     beforeStop: [],
-    warnings: []
+    warnings: [],
+    problems: []
   }
   const check = (health: Partial<HealthView>) =>
     answered(t, ['health', '--check'], { health: { ...calm, ...health } })

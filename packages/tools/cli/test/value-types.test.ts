@@ -87,7 +87,7 @@ test('dates, maps and sets outside a node', async (t) => {
     assert.deepEqual((await client.get('plain')).value, scores)
   })
 
-  await t.test('other programs and released clients get plain JSON', async (t) => {
+  await t.test('clients that do not ask for the typed forms get plain JSON', async (t) => {
     const answerOf = async (response: Promise<Response>) =>
       ((await (await response).json()) as { value: unknown }).value
     assert.deepEqual(await answerOf(fetch(`${url}/v1/classes/board/one/read`, { method: 'POST' })), plain)

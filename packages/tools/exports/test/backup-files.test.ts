@@ -53,7 +53,7 @@ test('a schedule counts and deletes only the backups of its cluster, with or wit
     plant(50, theirText, theirs.tag),
     plant(51, theirText),
     plant(0.1, theirText),
-    // Without groups, a file of version 0.3.0 does not name its cluster.
+    // Without groups, a file without a tag does not name its cluster.
     plant(52, ourText.replace(/,"cluster":"[^"]*"/, '')),
     plant(53, ''),
     // A damaged file neither delays the next backup, nor takes the place of the last good one.

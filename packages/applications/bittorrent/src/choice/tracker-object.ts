@@ -6,14 +6,13 @@ import type { TrackerClient, TrackerRequest } from '@halley/aso'
 import { decodeValue, isPlainObject, LruMap } from '@halley/model'
 import {
   createSandbox,
-  encodedSize,
-  MAXIMAL_LIMITS,
   type Sandbox,
   type SandboxEvent,
   type Stored,
   type StoredOutcome,
   type Value
 } from '@halley/sandbox'
+import { encodedSize, MAXIMAL_LIMITS } from '@halley/sandbox/internal'
 import { HalleyError } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { BittorrentError, isRefusal } from '../errors.ts'

@@ -2,7 +2,7 @@
 import type { SignedEntry } from '@halley/model/entries'
 import { Caller } from '../caller.ts'
 import type { HttpRequest, Transport } from '../connection.ts'
-import { checked, errorOf, HalleyError } from '../errors.ts'
+import { checked, type HalleyError } from '../errors.ts'
 
 interface Abortable {
   /** Aborts the request. */
@@ -39,8 +39,6 @@ export function gatewaySource(connection: Transport, timeoutMs: number, closed: 
   const pathOf = (key: string): string => `/v1/owned/${encodeURIComponent(key)}`
   const ask = async (http: HttpRequest, { signal }: Abortable): Promise<unknown> => {
     const reply = await connection.ask(http, { isRepeatable: true, isOwnId: true, timeoutMs, signal })
-    if (reply.status === 404 && errorOf(reply).code === 'ROUTE_UNKNOWN')
-      throw new HalleyError('OWNED_ABSENT', 'the node runs a version without owned keys')
     return checked(reply).body.entries
   }
   return {

@@ -44,7 +44,7 @@ export interface LogState {
   structs: number
   rows: number
   snapshotBytes: number
-  /** The characters and values that were deleted since the last snapshot. Absent in a log of 0.3.0. */
+  /** The characters and values that were deleted since the last snapshot. A stored log may lack it. */
   deleted?: number
   /** The entries after this key have not been compacted, and `fresh` counts them. */
   compacted: string
@@ -55,8 +55,8 @@ export interface LogState {
   /** The key of the last snapshot that has copied values. */
   copied?: string
   /**
-   * Copies may have client ids of 32 bits. Absent once an earlier release of Halley may have had the document, because its providers recognise a
-   * copy only by a longer id.
+   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of a stored page
+   * that recognises a copy only by a longer id.
    */
   hasShortIds?: true
   /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */
@@ -149,7 +149,7 @@ export class Log {
   }
 
   page(after: string): Page {
-    // Only the providers of 0.4.0 and before read from the empty key (protocol.ts).
+    // Only a provider that needs long ids reads from the empty key (protocol.ts).
     if (after === '') delete this.#state.hasShortIds
     const page: Entry[] = []
     let bytes = 0
@@ -206,7 +206,7 @@ export class Log {
     this.#schedule()
   }
 
-  /** Release 0.3.0 stopped making snapshots of a long log, so its documents get one when they are first used. */
+  /** A stored log without `deleted` may be long and lack a snapshot, so it gets one when it is first used. */
   upgrade(): void {
     if (this.#state.deleted === undefined) this.requestSnapshot()
   }
@@ -267,7 +267,7 @@ export class Log {
 
   #takeSnapshot(): Entry | undefined {
     const state = this.#state
-    // After a rollback, the class of 0.3.0 may have compacted the entries that were being read.
+    // After a rollback, a class without rebuilds may have compacted the entries that were being read.
     if (state.rebuild?.compacted !== state.compacted) this.#dropRebuild()
     if (state.bytes <= EVENT_BYTES && state.structs <= EVENT_STRUCTS && state.rows <= SNAPSHOT_ROWS)
       return this.#replaceAll({ doc: this.document(), shortened: new Set() })

@@ -12,7 +12,10 @@ export const UPLOAD_PARTS = 800
 /** Parts that are in flight at once. */
 const WINDOW = 4
 
-/** A key that sorts before all keys. The providers of 0.4.0 and before read from the empty key instead, which is how the class recognises them. */
+/**
+ * A key that sorts before all keys. The provider in a stored page may read from the empty key instead, which
+ * tells the class that it needs long ids.
+ */
 export const START = '0'
 
 /** A key that sorts after all keys, so a read from here gets no entries. */
@@ -41,7 +44,7 @@ export interface Page {
   readonly entries: readonly Entry[]
   /** Whether this page ends the log. */
   readonly isLast: boolean
-  /** Whether this client may edit. Present only on the last page, and only if the class overrides `canWrite`. Absent with the class of 0.3.0. */
+  /** Whether this client may edit. Only on the last page, and only if the deployed class reports it. */
   readonly canWrite?: boolean
 }
 

@@ -1,8 +1,6 @@
 // Rooms through the client and on a raw WebSocket: three real nodes with tokens, an identity provider, and a proxy with a path prefix.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
-import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { inspect } from 'node:util'
@@ -11,7 +9,6 @@ import { sessionOf } from '@halley/class-model'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { encodeValue, type Value } from '@halley/model'
 import * as fc from 'fast-check'
-import { WebSocketServer } from 'ws'
 import { eventually, LIMIT_MS, until } from '../../../../../test/support/wait.ts'
 import { ask, bearer, fileOf, opened } from '../../../gateway/test/served.ts'
 import { IdentityProvider, ISSUER, inSeconds } from '../../../library/test/identity-provider.ts'
@@ -330,22 +327,6 @@ test('rooms', async (t) => {
         )
       })
     ])
-  })
-
-  await t.test('a gateway without rooms is passed over, or named', async (t) => {
-    const server = new WebSocketServer({ host: '127.0.0.1', port: 0 })
-    t.after(() => server.close())
-    const error = { code: 'ROUTE_UNKNOWN', message: 'there is no such path' }
-    server.on('connection', (socket) =>
-      socket.on('message', (data) => {
-        const { id } = JSON.parse(String(data))
-        if (id !== undefined) socket.send(JSON.stringify({ id, status: 404, body: { error } }))
-      })
-    )
-    await once(server, 'listening')
-    const older = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-    await assert.rejects(join(t, { nodes: [older, older] }), { code: 'ROOMS_ABSENT' })
-    for (let times = 0; times < 4; times++) await join(t, { nodes: [older, older, a.url] })
   })
 
   assert.deepEqual(faults, [])

@@ -187,8 +187,8 @@ test('a move does not count as saved while the copy that displaces it is being r
   assert.deepEqual(await board.content(), { text: '', shapes: { x: 'moved', y: 9 } })
 })
 
-test('a whiteboard on which 0.3.0 has given up becomes small when it is opened', async (t) => {
-  // The timer leaves the state as that release did.
+test('a stored whiteboard with a long log and no snapshot becomes small when it is opened', async (t) => {
+  // The timer leaves the state as such a log has it.
   const givingUp = `onTimer() {
     for (const log of Object.values(this) as any[]) {
       Object.assign(log, { isDue: false, fresh: 0, compacted: log.head, snapshotBytes: log.bytes })

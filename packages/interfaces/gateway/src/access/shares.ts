@@ -11,7 +11,7 @@
 // its heavy ones, and its connections with only light requests count as other users.
 //
 // One rule holds even on an idle node: heavy requests that fail may take 2 % of the time. They help nobody.
-import { getOrInsert, LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
+import { LruMap, type Millis, type Rate, TokenBucket, type Visitor } from '@halley/model'
 
 /** A request above this price is heavy. */
 export const HEAVY_MS = 4
@@ -209,7 +209,7 @@ export class Shares {
   }
 
   #accountOf(visitor: Visitor, now: Millis): Account {
-    return getOrInsert(this.#accounts, visitor, () => new Account(now))
+    return this.#accounts.getOrInsertComputed(visitor, () => new Account(now))
   }
 }
 

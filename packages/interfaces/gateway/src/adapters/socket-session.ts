@@ -156,7 +156,7 @@ export class Session {
       const message = readMessage(text)
       const { token, cancel, to, id } = message
       const earlier = id === undefined ? undefined : this.#inFlight.get(id)
-      // Older clients give all their pings one id, and a link that stalls delivers two at once.
+      // The client in a stored page may give all its pings one id, and a stalled link delivers two at once.
       if (earlier !== undefined && !(earlier.isPing && message.path === PING_PATH))
         throw invalid(`the request ${id} is still in flight; give each one its own id`)
       if (token !== undefined) this.#useToken(token)
@@ -407,7 +407,7 @@ export class Session {
   #fail(error: unknown): void {
     if (!this.#outbox.isOpen) return
     const answer = this.#endpoint.failed(error)
-    // Older clients report this error for each request in flight.
+    // The client in a stored page may report this error for each request in flight.
     this.#outbox.closeWithError(this.#inFlight.size === 0 ? answer : withUnknownOutcome(answer))
   }
 }

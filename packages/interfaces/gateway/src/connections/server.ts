@@ -10,7 +10,7 @@ import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
 import { afterAnswers } from './pipelining.ts'
-import { Upgradable } from './upgrades.ts'
+import { asksForSocket } from './upgrades.ts'
 
 /** A server without routes. With a certificate, it serves HTTPS. */
 export function createServer(
@@ -27,7 +27,7 @@ export function createServer(
     insecureHTTPParser: false,
     headersTimeout: headersMs,
     connectionsCheckingInterval: slowCheckMs,
-    IncomingMessage: Upgradable
+    shouldUpgradeCallback: asksForSocket
   }
   return fastify({
     bodyLimit: BODY_LIMITS.usual.bytes,

@@ -1,7 +1,9 @@
 // A node's metrics for Prometheus. The node's own values are read at each scrape. The gateway adds request latencies and errors.
 //
 // Each gateway has a registry of its own, so that several nodes can run in one process.
-import { COUNTERS, type CounterName, type HalleyNode, type Status, TIMING_BOUNDS } from 'halley'
+
+import type { CounterName, HalleyNode, Status } from 'halley'
+import { COUNTERS, TIMING_BOUNDS } from 'halley/internal'
 import { Counter, collectDefaultMetrics, Gauge, type Metric, Registry } from 'prom-client'
 import manifest from '../../package.json' with { type: 'json' }
 import type { Answer } from '../call.ts'

@@ -78,7 +78,7 @@ export class Site {
         const found = (await this.#byHash.forceFetch(hash)).find(path, host)
         if (found !== undefined) return found
       } catch (error) {
-        // A deploy through a node of 0.3.0 removes the pages of releases that have left the list.
+        // The stored page of a release that has left the list may be gone.
         if (!(error instanceof CodedError && error.code === 'RELEASE_UNKNOWN')) throw error
       }
     }

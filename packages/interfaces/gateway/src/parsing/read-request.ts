@@ -305,7 +305,7 @@ function payloadOption({ payload }: Record<string, string>): { payload?: Value }
   return payload === undefined ? {} : { payload: parseValue(payload, 'the payload') }
 }
 
-/** The code and the owner that the object must have. Owners are named in the query, because a node before 0.7.0 would ignore a header. */
+/** The code and the owner that the object must have. */
 function demandOptions(call: Call, { ownedBy }: Record<string, string>): Pick<GetOptions, 'pin' | 'ownedBy'> {
   const pin = call.headers[PIN_HEADER]
   return { ...(typeof pin === 'string' && { pin }), ...(ownedBy !== undefined && { ownedBy }) }

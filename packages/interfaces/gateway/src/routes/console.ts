@@ -7,7 +7,7 @@ import { mediaTypeOf } from '../page/media-types.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
-/** packages/tools/cli/bin/bundle.js builds and compresses the files, and replaces this URL. */
+/** packages/tools/cli/bin/bundle.ts builds and compresses the files, and replaces this URL. */
 const FOLDER = new URL('../../../../tools/console/dist/', import.meta.url)
 
 const UNBUILT = 'the node runs from its sources, where the console is not built'

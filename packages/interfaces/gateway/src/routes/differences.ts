@@ -2,7 +2,7 @@
 // `Halley-Patches`. A method that returns a page of rows then costs the network only the rows that have changed.
 //
 // The first state of each connection is whole, unless the client has it already. So a client never has to catch up on missed patches.
-import { getOrInsert, isPlainObject } from '@halley/model'
+import { isPlainObject } from '@halley/model'
 import type { Call, State } from '../call.ts'
 import { JsonText } from '../json-text.ts'
 
@@ -173,7 +173,7 @@ class Items {
   constructor(items: readonly unknown[], budget: Budget) {
     this.#texts = items.map((item) => textOf(item, budget))
     for (let at = items.length - 1; at >= 0; at--)
-      getOrInsert(this.#places, this.#texts[at], () => []).push(at)
+      this.#places.getOrInsertComputed(this.#texts[at], () => []).push(at)
   }
 
   /** The JSON of the current item. Undefined at the end. */

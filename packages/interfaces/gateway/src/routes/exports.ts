@@ -2,15 +2,9 @@
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
 import { CodedError, fromJson, isPlainObject, parseKey } from '@halley/model'
-import {
-  type ExportedObject,
-  type ExportedRows,
-  type ExportedVersion,
-  type ExportPage,
-  exportLine,
-  type HalleyNode
-} from 'halley'
+import type { ExportedObject, ExportedRows, ExportedVersion, ExportPage, HalleyNode } from 'halley'
 import type { CopyStreams } from 'halley/copy-stream'
+import { exportLine } from 'halley/internal'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { invalid, readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'

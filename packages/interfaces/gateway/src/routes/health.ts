@@ -28,7 +28,7 @@ const HELLO: RouteDescription = {
   answer: {
     audience:
       'the claim `aud` for the proofs of [users](../build/client.md#users); absent while the cluster has no id',
-    readsJwt: '`true`. A node that does not say so ignores the header `Halley-JWT` over HTTP'
+    readsJwt: 'always `true`. The command of the previous release sends no JWT without it'
   }
 }
 

@@ -1,5 +1,6 @@
 // Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object": ["Set", [1, 2]]}, or plain text, objects and
-// arrays. Earlier clients would misread the typed forms, and other programs expect plain JSON. So a client gets them only if it asks: with a
+// arrays. Other programs, and the clients in some stored pages, expect plain JSON.
+// So a client gets them only if it asks: with a
 // header, or for a whole WebSocket with a subprotocol.
 import {
   DECODER,
@@ -19,7 +20,7 @@ export const TYPES_HEADER = {
     '`true`: the response has [the forms of dates, maps and sets](../build/objects/values.md#in-json). Otherwise they are plain text, objects and arrays'
 }
 
-/** A client offers this subprotocol after `halley.pieces`, which is the one that nodes of all releases select. */
+/** A client offers this subprotocol after `halley.pieces`, which is the one that the node selects. */
 const TYPES_PROTOCOL = 'halley.types'
 
 export type JsonWriter = (value: Value) => unknown

@@ -8,18 +8,12 @@ import {
   PLAIN_VALUE_BYTES,
   REPLICAS,
   SIBLINGS,
+  showDot,
   VALUE_BYTES,
   WAIT_MS,
   withoutFailureMessages
 } from '@halley/model'
-import {
-  type GetResult,
-  type HalleyNode,
-  type Inspection,
-  type ObjectStore,
-  showDot,
-  type WriteResult
-} from 'halley'
+import type { GetResult, HalleyNode, Inspection, ObjectStore, WriteResult } from 'halley'
 import { directlyTo, type SendDirectly, toGetResult, toWriteResult } from 'halley/internal'
 import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
@@ -53,7 +47,7 @@ const PIN =
   'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise the error is `PIN_MISMATCH`'
 const PROOF =
   'signed by the user of the client ([Users](../build/client.md#users)), for the handlers’ `caller.user`'
-// The command line sends its conditions in the query. Version 0.1.0 refuses unknown parameters, but would ignore an unknown header and write.
+// The command line sends its conditions in the query.
 const CONDITIONS = {
   ifMatch: 'the same as the header `If-Match`',
   ifNoneMatch: 'the same as the header `If-None-Match`'

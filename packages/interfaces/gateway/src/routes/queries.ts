@@ -143,7 +143,7 @@ async function callQuery(classes: Classes, { call, query }: Asked): Promise<obje
   const args = readArguments(call, query)
   try {
     const given = resultsAsJson(call, callerOptions(call, query))
-    // The clients of all releases call by WebSocket, and give their programs only the value.
+    // Halley's clients call by WebSocket, and give their programs only the value.
     const options = call.socket === undefined ? given : withValueOnly(given)
     const { value, ...rest } = await classes.callQuery(name, called, args, options)
     return { value: jsonWriterFor(call)(value), ...rest }

@@ -192,7 +192,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** Exports one object. There is no further page. */
   exportOne(key: string): Promise<ExportPage>
   /**
-   * A snapshot of this node's database for `saveCopy`, taken when the first bytes are read. A caller that stops early has to call `return`,
+   * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are read. A caller that stops early has to call `return`,
    * as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
@@ -314,13 +314,12 @@ export interface OrderedObjects extends ObjectStore {
    */
   importSends(sends: readonly ExportedSend[], options?: Pick<ImportOptions, 'dryRun'>): Promise<void>
   /**
-   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where `readCopies` finds them.
+   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where a restore finds them.
    * `export` takes its own.
    */
   cut(options: CutOptions): Promise<Cut>
   /**
    * How many messages have taken effect between classes, by `SENDER/RECEIVER`. `halley undo` compares these counts.
-   * @throws HalleyError ORDERED_UNSUPPORTED while a member is [too old](../operate/upgrading.md#deploys-and-undo)
    */
   traffic(): Promise<Record<string, number>>
   /** Gives up the sends of an object that wait. Its onAnswer gets the error SEND_CANCELLED. @returns how many */
@@ -434,8 +433,8 @@ export interface Status {
   readonly clockAheadMs?: number
   /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
   readonly warnings: readonly string[]
-  /** The problems that this node knows of without asking others. Absent before 0.8.0. */
-  readonly problems?: readonly HealthProblem[]
+  /** The problems that this node knows of without asking others. */
+  readonly problems: readonly HealthProblem[]
   /** The objects that are stuck at this node. Absent if there are none. */
   readonly notices?: readonly HealthNotice[]
   /** The result of the last count. Absent if there has been none yet. */
@@ -479,7 +478,7 @@ export interface GroupsView {
   readonly lateMs: number
   /** The part of `budgets.storedBytes` that ordered objects and their rows take. */
   readonly storedBytes: number
-  /** What the answers that are kept for retries take, in addition to that. Nodes of earlier versions do not report it. */
+  /** What the answers that are kept for retries take, in addition to that. */
   readonly receiptBytes?: number
 }
 
@@ -535,8 +534,8 @@ export interface HealthView {
   readonly beforeStop: readonly string[]
   /** The same warnings as in the status. */
   readonly warnings: readonly string[]
-  /** Each problem once, whereas the sentences above overlap. Absent before 0.8.0. */
-  readonly problems?: readonly HealthProblem[]
+  /** Each problem once, whereas the sentences above overlap. */
+  readonly problems: readonly HealthProblem[]
   /** The objects that are stuck. Absent if there are none. */
   readonly notices?: readonly HealthNotice[]
 }

@@ -61,7 +61,7 @@ export class Linter {
   async #check(code: string): Promise<Findings> {
     // A node that is given no code loads no parser.
     const { inOwnFiles, warningsOf } = await import('@halley/aso/lint')
-    const sandbox = isBundle(code) ? await import('@halley/sandbox') : undefined
+    const sandbox = isBundle(code) ? await import('@halley/sandbox/source-map') : undefined
     const program = programIn(code)
     const found =
       program.length <= INLINE_CHARACTERS

@@ -21,7 +21,7 @@ import { type AskLeader, askEachGroup, throwingFailures } from '../backup/ask.ts
 import { importOrdered } from '../backup/import.ts'
 import { exportOrdered } from '../backup/ordered.ts'
 import { checkMayImport, importSends, isSendId, readSendLines } from '../backup/outbox.ts'
-import { type RaiseParts, revisionRaiser } from '../backup/revisions.ts'
+import { revisionRaiser } from '../backup/revisions.ts'
 import { listRows } from '../backup/rows.ts'
 import { takeCut, withRaisedRevision } from '../backup/snapshot.ts'
 import type { CancelOptions, OrderedObjects, Recovery } from './api.ts'
@@ -47,7 +47,7 @@ export interface OrderedParts {
   /** Checks an entry of an import against the classes. Default: it is stored as it is. */
   readonly admit?: Arrivals['admit']
   /** For raising the revisions before an import (backup/revisions.ts). If absent, an import leaves the revisions as they are. */
-  readonly raising?: RaiseParts
+  readonly raising?: { readonly wall: () => number }
   /** This node's id, and the rules by which it expects the others to treat it. Default: a private cluster. */
   readonly standing?: { readonly self: string; readonly trust: PeerRules }
   /** The number of groups, if the node knows that they were created. */
@@ -80,7 +80,8 @@ export function orderedApi({
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
-  const raise = raising && revisionRaiser(raising, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
+  const raise =
+    raising && revisionRaiser(raising.wall, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
   const hasGroups = async (): Promise<boolean> => (await groupCount()) > 0
   const importParts = {
     client: clientWith(orderedKey),

@@ -42,7 +42,7 @@ import {
 import { sendsOf } from '@halley/objects'
 import { type Ask, askEachGroup } from './ask.ts'
 
-/** Prefixes the id of a failed send in an export, so that earlier releases of Halley refuse the line. They would ignore its `failure`, and send it. */
+/** Prefixes the id of a failed send in an export, so that it is never taken for one that waits. */
 const FAILED = 'failed:'
 
 // ── export ──

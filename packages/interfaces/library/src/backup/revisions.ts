@@ -4,12 +4,6 @@
 // decide for themselves (tools/exports/src/export/revisions.ts).
 import { REVISIONS_PER_MS } from '@halley/model'
 
-export interface RaiseParts {
-  readonly wall: () => number
-  /** Ignored, because every member of a cluster keeps raised revisions. The released type requires it. */
-  readonly mayRaise: () => boolean
-}
-
 /** Added to the new revisions. It equals half a year of the clock, or 16 times the margin that the two commands add to their source's revisions. */
 const MARGIN = 2 ** 40
 
@@ -18,7 +12,7 @@ const VALID_MS = 10_000
 
 /** Returns a function that raises the revisions, unless it has done so within VALID_MS. That function rejects if the raise fails. */
 export function revisionRaiser(
-  { wall }: RaiseParts,
+  wall: () => number,
   raise: (above: number) => Promise<unknown>
 ): () => Promise<void> {
   let last: { readonly at: number; readonly done: Promise<unknown> } | undefined

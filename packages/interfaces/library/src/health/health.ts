@@ -155,7 +155,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   /** The problems that this node knows of without asking others. */
   get status(): Pick<Status, 'warnings' | 'problems' | 'notices'> {
     const monitored = this.#monitored
-    if (monitored === undefined) return { warnings: sentencesOf(this.#partFindings(), 'warning') }
+    if (monitored === undefined)
+      return { warnings: sentencesOf(this.#partFindings(), 'warning'), problems: [] }
     const snapshot = this.#snapshotOf(monitored)
     const findings = this.#findings(monitored, snapshot, new Set(this.#monitor.warnings.keys()))
     // The last count may be older than a node's failure, so it cannot show that the node was replaced.

@@ -318,7 +318,7 @@ function createClients(
     importCatalog: (...entry) => classes().arrivals.importCatalog(...entry),
     admit: (...entry) => classes().arrivals.admit(...entry),
     importing: (...step) => classes().arrivals.importing(...step),
-    raising: { wall: wallMs, mayRaise: () => true },
+    raising: { wall: wallMs },
     recovered: () => classes().arrivals.recovered(),
     missingHomes: () => node.missingHomes?.count ?? 0,
     standing: { self: identity.id, trust },

@@ -10,7 +10,7 @@ export async function startPrograms(path: string, collector: Collector) {
   const source = await readProgram(path)
   const [{ createSandbox }, { evaluate }, { Logs }] = await Promise.all([
     import('@halley/sandbox'),
-    import('halley'),
+    import('halley/internal'),
     import('@halley/local-client')
   ])
   const sandbox = await createSandbox({ workers: 0 })

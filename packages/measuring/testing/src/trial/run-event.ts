@@ -174,7 +174,7 @@ export async function warningsAbout(
     isAboutMerges && isOrdered ? [] : warning
   )
   if (!isBundle(code)) return warnings
-  const { originOf } = await import('@halley/sandbox')
+  const { originOf } = await import('@halley/sandbox/source-map')
   return inOwnFiles(code, warnings, originOf)
 }
 

@@ -131,7 +131,7 @@ export async function* download(
     await bodyOf(target, apiRequest, response)
     throw notANode(target.node, status)
   }
-  // Older nodes state no interval. Theirs is half of ANSWER_MS.
+  // Only a watch has heartbeats.
   const heartbeatMs = Number(headers['halley-heartbeat'])
   response.setTimeout(heartbeatMs > 0 ? MISSED_HEARTBEATS * heartbeatMs : ANSWER_MS)
   try {
@@ -207,7 +207,6 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
   const send = isSecure ? (await import('node:https')).request : request
   const text = body === undefined ? undefined : JSON.stringify(body)
   const hasUser = RUNS_HANDLERS.test(path)
-  if (hasUser && jwt !== undefined) await checkReadsJwt(target)
   const hasOwner = ownerKey !== undefined && method !== 'GET' && CHECKS_OWNER.test(path)
   const options: RequestOptions = {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
@@ -279,14 +278,6 @@ function withActing(path: string, { user, claims }: Target): string {
   return user === undefined ? path : withQuery(path, { user, claims: jsonParameter(claims) })
 }
 
-/** Throws unless the node reads JWTs. An older node would ignore the header, and run the request without its user. */
-async function checkReadsJwt(target: Target): Promise<void> {
-  const hello = await getJson(target, '/v1/hello').catch(unless('ROUTE_UNKNOWN'))
-  if (hello?.readsJwt === true) return
-  const message = `the node at ${target.node} runs a version that would ignore the JWT; update it`
-  throw new CliError('SIGN_IN_UNSUPPORTED', message)
-}
-
 function headersOf(apiRequest: ApiRequest, token?: string, body?: string): OutgoingHttpHeaders {
   const { path, context, pin, lastEvent, update, heartbeatMs, attempt, ownerProof } = apiRequest
   return {
@@ -324,33 +315,11 @@ async function bodyOf(
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
   // The error of a method keeps its own message, and its code says nothing about the node.
   if (typeof details.method === 'string') throw new CliError(String(code), String(message), details)
-  const outdated = lackOfFeature(node, apiRequest.path, code, message)
-  if (outdated !== undefined) throw outdated
   if (typeof code === 'string' && typeof message === 'string')
     throw new CliError(code, `${message}${positionOf(message, details)}`, details)
   if (!FROM_PROXY.has(status)) throw notANode(node, status, outcomeOf(apiRequest))
   const why = `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`
   throw new CliError('NODE_UNREACHABLE', why, { node, status, ...outcomeOf(apiRequest) })
-}
-
-/** The error to report if the node has refused a request because it does not know the route, or the parameter or property `ordered`. */
-function lackOfFeature(node: string, path: string, code: unknown, message: unknown): CliError | undefined {
-  const without = (feature: string) => `the node at ${node} runs a version without ${feature}; update it`
-  const lacksRoute = (route: RegExp) => code === 'ROUTE_UNKNOWN' && route.test(path)
-  const noClasses = `the node at ${node} has no classes: update it, or ask its address for operators`
-  if (lacksRoute(/^\/v1\/classes/)) return new CliError('CLASSES_ABSENT', noClasses)
-  if (lacksRoute(/^\/v1\/(?:queries|indexes)\//)) return new CliError('CLASSES_ABSENT', without('indexes'))
-  if (lacksRoute(/^\/v1\/workflows/)) return new CliError('CLASSES_ABSENT', without('workflows'))
-  const lacksOrdered =
-    lacksRoute(/^\/v1\/(?:ordered|groups|recover)\b/) ||
-    (code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message)))
-  return lacksOrdered ? new CliError('ORDERED_ABSENT', without('ordered objects')) : undefined
-}
-
-/** Whether a node has refused a dry run because its release has none. */
-export function lacksDryRuns(error: unknown): boolean {
-  if (!(error instanceof CliError)) return false
-  return error.code === 'ROUTE_UNKNOWN' || /unknown (?:query parameter|property) "dryRun"/.test(error.message)
 }
 
 /** What proxies answer when their node is down or slow. */

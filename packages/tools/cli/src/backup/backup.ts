@@ -385,9 +385,7 @@ class BackupRun {
     const others = databasesIn(this.#folder).filter((name) => !this.#copies.has(name))
     if (others.length === 0) return
     const paths = others.map((name) => join(this.#folder, name)).join(', ')
-    this.#say(
-      `a restore skips the other databases in this folder, unless it runs a version before 0.7.0: ${paths}`
-    )
+    this.#say(`a restore skips the other databases in this folder: ${paths}`)
   }
 
   /** Whether the new backup has all copies of the earlier one. */

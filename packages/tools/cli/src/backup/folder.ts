@@ -9,7 +9,8 @@
 //   replaced-TIME/ a backup that is kept for a while; a later backup deletes it
 //
 // A new backup is written to `halley-backup.part/draft`. It takes effect when the file `halley-backup.part/plan.json` appears. `finishSwap` then
-// moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan, and INCOMPLETE keeps earlier releases away.
+// moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan,
+// and the file INCOMPLETE marks the folder.
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { CliError } from '@halley/cli-kit'

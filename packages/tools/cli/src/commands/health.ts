@@ -60,7 +60,7 @@ function show(health: HealthView): string {
   ].join('\n')
 }
 
-function headlineOf({ summary, problems = [] }: HealthView, degraded: readonly string[]): string {
+function headlineOf({ summary, problems }: HealthView, degraded: readonly string[]): string {
   if (degraded.length > 0) return degraded.join('; ')
   // The summary would repeat a problem that is listed under "requests fail".
   return problems.some(({ effects }) => effects.includes('degraded'))

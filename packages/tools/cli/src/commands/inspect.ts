@@ -45,12 +45,11 @@ export interface Inspected
   }[]
   /** Added by the command, if clients have joined the instance. */
   readonly room?: ConnectionsPage
-  /** `valueBytes` is absent at nodes of earlier versions. */
   readonly limits: {
     readonly instructions?: number
     readonly memoryBytes?: number
     readonly stateBytes: number
-    readonly valueBytes?: number
+    readonly valueBytes: number
     readonly siblings: number
   }
 }
@@ -79,10 +78,7 @@ export function addInspect(program: Command, terminal: Terminal): void {
     })
 }
 
-function sizeLimit(
-  codeHash: string | undefined,
-  { stateBytes, valueBytes = stateBytes }: Inspected['limits']
-): number {
+function sizeLimit(codeHash: string | undefined, { stateBytes, valueBytes }: Inspected['limits']): number {
   return codeHash === undefined ? valueBytes : stateBytes
 }
 
@@ -277,16 +273,7 @@ function showMessage(message: string | undefined, ownedBy: string | undefined): 
 }
 
 /** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */
-const NOT_SHOWN = [
-  'CLASS_UNKNOWN',
-  'KEY_INVALID',
-  'NOT_A_ROOM',
-  'NOT_A_HOME',
-  'ROOMS_UNSUPPORTED',
-  'ROUTE_UNKNOWN',
-  'RIGHT_MISSING',
-  'ADMIN_ONLY'
-]
+const NOT_SHOWN = ['CLASS_UNKNOWN', 'KEY_INVALID', 'NOT_A_ROOM', 'NOT_A_HOME', 'RIGHT_MISSING', 'ADMIN_ONLY']
 
 /** A connection's info and presence are cut off after this many characters. `--json` has them whole. */
 const VALUE_CHARACTERS = 60

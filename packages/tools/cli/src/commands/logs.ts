@@ -58,7 +58,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const { node, ordered, follow = false, json = false, ...token } = options
   const targets = nodesOf(node).map((url) => ({ node: url, ...token }))
   const warn = (warning: string) => printWarning(terminal, options, warning)
-  // With --ordered and several nodes, each node is asked for its own lines. That works with nodes too old to collect each other's logs.
+  // With --ordered and several nodes, each node is asked for its own lines.
   const isAskedSingly = ordered && targets.length > 1
   const anyNode = { ...(targets[0] as Target), failover: failoverOf(nodesOf(node)) }
   const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
@@ -132,7 +132,7 @@ interface NodeLine extends LogLine {
 }
 
 /** Answers that mean that the key names no class, as far as this node or this token can tell. */
-const NO_CLASS = new Set(['CLASS_UNKNOWN', 'CLASSES_ABSENT', 'RIGHT_MISSING', 'KEY_INVALID'])
+const NO_CLASS = new Set(['CLASS_UNKNOWN', 'RIGHT_MISSING', 'KEY_INVALID'])
 
 /** Pages of one read. A class may log faster than its lines are read. */
 const PAGES = 100
@@ -177,7 +177,7 @@ class ClassLog {
         const missing = silent.map((node) => node.slice(-8)).join(', ')
         this.#say(
           missing &&
-            `the lines of these nodes are missing, because they are down, too old, or refuse without --allow-export: ${missing}`
+            `the lines of these nodes are missing, because they are down, or refuse without --allow-export: ${missing}`
         )
         if (!hasMore) break
       }

@@ -166,8 +166,7 @@ async function* readObjects(
   checkUnchanged: () => void
 ): AsyncGenerator<Line> {
   // Loaded only here, because other commands need no database.
-  const { exportLine } = await import('halley')
-  const { readCopies, readSends, surveyCopies } = await import('halley/internal')
+  const { exportLine, readCopies, readSends, surveyCopies } = await import('halley/internal')
   const missing = new Set(keys)
   async function* selected() {
     checkUnchanged()

@@ -11,7 +11,8 @@ import {
   wrapped
 } from '@halley/cli-kit'
 import { showDuration } from '@halley/model'
-import { type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
+import type { Status as NodeStatus, ProgramsView } from 'halley'
+import { TROUBLE } from 'halley/internal'
 
 const ROLES = {
   visitor: 'visitor: stores nothing',
@@ -19,10 +20,8 @@ const ROLES = {
   leaving: 'leaving: hands over what it holds'
 }
 
-/** The answer to `GET /v1/status`. A node of an earlier release may lack the fields that are optional here. */
-interface Status extends Omit<NodeStatus, 'programs' | 'warnings'> {
-  readonly programs?: ProgramsView
-  readonly warnings?: readonly string[]
+/** The answer to `GET /v1/status`. */
+interface Status extends NodeStatus {
   readonly http?: { readonly allowed: number; readonly refused: number; readonly open: boolean }
 }
 
@@ -41,7 +40,7 @@ export function addStatus(program: Command, terminal: Terminal): void {
 
 function show(status: Status, { node: url }: NodeOptions): string {
   const { id, addresses, placement, role, cluster, reach, quorum, programs, peers, coordinates } = status
-  const { warnings = [], records, groups, outbox, uptimeMs, load, budgets, counters, http } = status
+  const { warnings, records, groups, outbox, uptimeMs, load, budgets, counters, http } = status
   return aligned([
     ['node', id],
     ['HTTP', url],
@@ -51,7 +50,7 @@ function show(status: Status, { node: url }: NodeOptions): string {
     ...(reach === undefined || role !== undefined ? [] : showReach(reach, addresses)),
     ...warnings.map((warning, at) => [at === 0 ? 'warnings' : '', warning] as const),
     ['up for', showDuration(uptimeMs)],
-    ...(programs === undefined ? [] : showPrograms(programs)),
+    ...showPrograms(programs),
     ...(cluster === undefined ? [] : showCluster(cluster)),
     ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
     ['role', role && ROLES[role]],

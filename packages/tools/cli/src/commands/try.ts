@@ -198,7 +198,7 @@ async function report(sandbox: Sandbox, code: string, file: string, options: Try
   if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
   const warnings = [...(await warningsAbout(code, outcome, trial.ordered)), ...timerWarnings(outcome)]
   const shares = sharesOf(outcome, code, limits, deployed)
-  const { DEFAULT_LIMITS } = await import('@halley/sandbox')
+  const { DEFAULT_LIMITS } = await import('@halley/sandbox/internal')
   const all = { ...DEFAULT_LIMITS, ...trialLimits(code, limits, deployed) }
   if (options.json)
     return JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })

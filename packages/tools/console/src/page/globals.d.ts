@@ -1,4 +1,4 @@
-// Constants that bin/build.js injects into the page.
+// Constants that bin/build.ts injects into the page.
 
 /** Path of the web worker that runs handlers. */
 declare const TRIALS: string

@@ -43,6 +43,6 @@ const AILMENTS = {
 
 /** The worst problem of a node that is running. */
 export function ailmentOf(id: string, health: HealthView | undefined): string | undefined {
-  const own = health?.problems?.filter(({ nodes }) => nodes.includes(id))
+  const own = health?.problems.filter(({ nodes }) => nodes.includes(id))
   return Object.entries(AILMENTS).find(([kind]) => own?.some((problem) => problem.kind === kind))?.[1]
 }

@@ -1,12 +1,13 @@
 // The files of scheduled backups, and which of them are this cluster's. Several clusters may share a folder.
 //
 //   2026-05-01T03-00-00Z-5f1c0a9be2d4.jsonl    the time, and a tag of the cluster
-//   2026-05-01T03-00-00Z.jsonl                 from version 0.3.0. Its first line names the cluster's Raft groups, if there were any
+//   2026-05-01T03-00-00Z.jsonl                 see ../old-data/untagged-backups.ts
 import { open, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import { sha256 } from '@halley/model'
 import type { HalleyNode } from 'halley'
+import { groupsNamedIn } from '../old-data/untagged-backups.ts'
 
 export interface Backup {
   readonly at: number
@@ -54,7 +55,7 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
     const ends = await endsOf(file)
     if (ends === undefined) continue
     if (tag === undefined) {
-      const [, cluster] = /^\{"halley":"export",[^\n]*"cluster":"([^"]+)"/.exec(ends.head) ?? []
+      const cluster = groupsNamedIn(ends.head)
       if (cluster === undefined) continue
       groups ??= own.groups()
       if (cluster !== (await groups)) continue

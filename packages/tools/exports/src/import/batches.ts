@@ -23,8 +23,6 @@ export class Batches {
   readonly #target: Target
   readonly #path: string
   #open: Waiting[] | undefined
-  /** An older node takes no batches. */
-  #isRefused = false
 
   constructor(target: Target, path: string) {
     this.#target = target
@@ -33,7 +31,7 @@ export class Batches {
 
   /** Resolves to undefined if the object has to be sent alone. */
   async send(object: object): Promise<Imported | undefined> {
-    if (this.#isRefused || JSON.stringify(object).length > OBJECT_CHARACTERS) return undefined
+    if (JSON.stringify(object).length > OBJECT_CHARACTERS) return undefined
     const { promise, resolve } = Promise.withResolvers<Imported | undefined>()
     if (this.#open === undefined || this.#open.length === OBJECTS) {
       this.#open = []
@@ -53,7 +51,6 @@ export class Batches {
       if (batch.length > 1) results = (await ask(this.#target, request)).body.results as Imported[]
     } catch (error) {
       if (!(error instanceof CliError)) throw error
-      this.#isRefused ||= error.code === 'REQUEST_INVALID'
     }
     for (const [at, { resolve }] of batch.entries()) resolve(results[at])
   }

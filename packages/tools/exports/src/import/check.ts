@@ -1,6 +1,6 @@
 // Lets the node check every line of an import or a restore before the first one is stored, so that one that is refused changes nothing.
 
-import { CliError, hasCode, lacksDryRuns, type Retries, resumable } from '@halley/cli-kit'
+import { CliError, hasCode, type Retries, resumable } from '@halley/cli-kit'
 import { bareKey, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
 import {
   type Contents,
@@ -25,7 +25,6 @@ import {
 const WINDOW = 128
 
 /**
- * A node of 0.3.0 or before has no such check. It refuses a line when that arrives.
  * @param after the objects up to this key are skipped
  * @throws CliError that names the first line that is refused
  */
@@ -57,7 +56,7 @@ export async function checkImport(
       )
     })
   } catch (error) {
-    if (!lacksDryRuns(error)) throw resumable(error, 'nothing was changed')
+    throw resumable(error, 'nothing was changed')
   }
 }
 

@@ -2,7 +2,7 @@
 // their code is still to come.
 // An exported object names its owning node as `owner`. A line without one counts as hand-written, and the node makes it an instance if its key is a class's.
 
-import { isTransient, lacksDryRuns, plural, type Retries } from '@halley/cli-kit'
+import { isTransient, plural, type Retries } from '@halley/cli-kit'
 import { isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'
 import type { ClassView } from 'halley'
 import {
@@ -46,10 +46,7 @@ export async function prepareInstances(
   const send = async (path: string): Promise<void> => {
     for (const body of added) await retries.post(path, body)
   }
-  await isChecked(send(DRY_RUN))
-  // A node that has dry runs also makes instances of hand-written lines.
-  let probe: Promise<boolean> | undefined
-  const makesInstances = () => (probe ??= isChecked(retries.post(DRY_RUN, { objects: [] })))
+  await send(DRY_RUN)
   if (deployed.size > 0)
     for await (const line of lines) {
       if (!('object' in line) || isRowsPart(line.object)) continue
@@ -57,7 +54,7 @@ export async function prepareInstances(
       // If the file has the class too, it is the state of a cluster, and its objects come back unchecked, as they were.
       if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
         continue
-      const why = await obstacleOf(line, view, retries, makesInstances)
+      const why = await obstacleOf(line, view, retries)
       if (why === undefined) continue
       warn(`${line.key}: ${why}`)
       // One warning for each class is enough.
@@ -136,20 +133,11 @@ export function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
   })
 }
 
-/** Waits for a dry run. Resolves to false if the node is too old for one. */
-function isChecked(dryRun: Promise<unknown>): Promise<boolean> {
-  return dryRun.then(
-    () => true,
-    (error: unknown) => (lacksDryRuns(error) ? false : Promise.reject(error))
-  )
-}
-
 /** Why the object would not work under the key of an instance of this class. */
 async function obstacleOf(
   { key, object }: ObjectToStore,
   { name, ordered, isWorkflow, versions }: ClassView,
-  retries: Retries,
-  makesInstances: () => Promise<boolean>
+  retries: Retries
 ): Promise<string | undefined> {
   if (ordered !== ((object as Exported).ordered === true)) return undefined
   const [stub] = stubsOf(object as Exported)
@@ -160,10 +148,7 @@ async function obstacleOf(
     return 'the code of this run is neither in the cluster nor in the file. Name its key with the whole export'
   }
   // The node makes an instance of a version without an owner.
-  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
-    return (await makesInstances())
-      ? undefined
-      : `the node runs a version that stores this as a plain object, which blocks an instance of ${name}. Update the node, and import it again`
+  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version })) return undefined
   const present = await exported(retries, key, ordered)
   if (present !== undefined && stubsOf(present).length === 0) return undefined
   return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`

@@ -74,7 +74,8 @@ export async function bringBack(
   // What the user is asked about, to notice later writes.
   const seen = options.yes || options.dryRun || !terminal.confirm ? undefined : await digest()
   const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
-  // A risk to messages stops only a command that asks nobody. A save of 0.3.0 has no partners, and is undone as that release did it.
+  // A risk to messages stops only a command that asks nobody.
+  // A stored save without `partners` is undone all the same, because --all could not help.
   const stopsAtRisk =
     options.yes && !options.force && !options.dryRun && (!wanted.save || wanted.save.about.partners)
   const showAndCheck = (plan: Plan): void => {

@@ -188,10 +188,8 @@ export function inspected(retries: Retries, key: string): Promise<Inspection | u
     .catch(unless('NOT_FOUND', 'STORAGE_FAILED'))
 }
 
-/** The classes of the cluster. A node of a version without classes has none. */
 export async function deployedClasses(retries: Pick<Retries, 'ask'>): Promise<ClassView[]> {
-  const listing = retries.ask<ClassList>({ method: 'GET', path: '/v1/classes' })
-  return (await listing.catch(unless('CLASSES_ABSENT')))?.body.classes ?? []
+  return (await retries.ask<ClassList>({ method: 'GET', path: '/v1/classes' })).body.classes
 }
 
 /** The versions that instances get. During a canary, `percent` of them get the latest and the others `stable`. A paused rollout gives out only `stable`. */

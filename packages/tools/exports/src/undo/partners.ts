@@ -1,9 +1,9 @@
 // Finds the partners of a class, for an undo: the classes and workflows with which it exchanges messages, directly or through others.
 // A transfer by message, as of money, changes both its ends. So it survives an undo only if both ends are restored, or neither has changed.
 //
-// The groups count the messages between classes, and an undo goes by the counts that have changed since its save. The code is read only
-// where there are no counts to compare: to choose what a save should hold for `--all`, and for a backup or the save of an earlier release.
-// In doubt, two classes are then partners.
+// The groups count the messages between classes, and an undo goes by the counts that have changed since its
+// save. The code is read only where there are no counts to compare: to choose what a save should hold for
+// `--all`, and for a backup or a save without counts. In doubt, two classes are then partners.
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import type { ClassView } from 'halley'
 import { deployedSource } from './classes.ts'

@@ -172,7 +172,7 @@ async function linksOf(
   return possibleLinks([...saved, ...since])
 }
 
-/** Whether the file has all instances that the class had. A save of 0.3.0 has no partners. */
+/** Whether the file has all instances that the class had. A stored save may lack `partners`. */
 function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
   if (save === undefined || [...save.about.classes, ...(save.about.partners ?? [])].includes(name))
     return true

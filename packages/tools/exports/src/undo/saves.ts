@@ -60,9 +60,9 @@ export interface About {
   readonly cluster: string
   readonly classes: readonly string[]
   readonly code: readonly string[]
-  /** The classes whose instances it has because of their messages. Saves of 0.3.0 have none. */
+  /** The classes whose instances it has because of their messages. A stored save may lack this. */
   readonly partners?: readonly string[]
-  /** The counts of messages just before the save. Absent if a node ran 0.4.0 or earlier. */
+  /** The counts of messages just before the save. A stored save may lack them. */
   readonly traffic?: Traffic | undefined
   /** Why its sends may not agree with its objects. */
   readonly flaw?: string | undefined
@@ -177,9 +177,9 @@ async function savesIn(folder: string, cluster: string): Promise<Save[]> {
   return saves.sort((a, b) => b.about.at - a.about.at)
 }
 
-/** A cluster that began with Halley's first release has no id of its own. */
+/** A cluster whose stored id is `none` goes by its name, or else by the node's address. */
 async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<string> {
-  const { cluster } = await retries.get<Partial<Status>>('/v1/status')
+  const { cluster } = await retries.get<Status>('/v1/status')
   return cluster?.id === undefined || cluster.id === 'none' ? (cluster?.name ?? node) : cluster.id
 }
 
@@ -260,7 +260,7 @@ export async function checkWritable(folder: string): Promise<void> {
 }
 
 /** Errors that mean that the nodes do not hand out all objects. The command then continues without a save. */
-export const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME', 'ROUTE_UNKNOWN', 'ORDERED_ABSENT']
+export const NEVER_SAVED = ['EXPORT_INCOMPLETE', 'NOT_A_HOME']
 
 /** The partners of a scope's classes (partners.ts), which are saved too: an undo compares them with the save, and may take them back. */
 async function partnersIn(

@@ -1,4 +1,4 @@
-// Browser shims for the few other Node.js functions that the sandbox imports. bin/build.js substitutes them.
+// Browser shims for the few other Node.js functions that the sandbox imports. bin/build.ts substitutes them.
 import { setImmediate as soon } from './globals.ts'
 
 /** `node:util`. A browser cannot tell whether an object is a proxy. That is harmless, because only the console's own values are checked. */
@@ -19,7 +19,7 @@ export function availableParallelism(): number {
   return 1
 }
 
-/** The path of the sandbox's WebAssembly binary, which bin/build.js injects. */
+/** The path of the sandbox's WebAssembly binary, which bin/build.ts injects. */
 declare const INTERPRETER: string
 
 /** The engine of the sandbox (sandbox/src/wasm/engine.ts). The node serves the same binary beside this script. */

@@ -1,0 +1,3 @@
+// @halley/sandbox/internal: what only Halley's own packages need. Programs cannot import this entry.
+export { DEFAULT_LIMITS, MAXIMAL_LIMITS } from './limits.ts'
+export { encodedSize } from './values/size.ts'
