@@ -63,7 +63,7 @@ for (const [command, path] of [
 async function checkEntries(t: TestContext, running: Running, entries: readonly Entry[]): Promise<void> {
   // The clients sign their requests, so they need the nodes' time.
   const trueNow = Date.now
-  t.mock.property(Date, 'now', () => trueNow() + running.shiftMs)
+  t.mock.method(Date, 'now', () => trueNow() + running.shiftMs)
   const target = await targetOf(t, running)
   await Promise.all(
     entries.map((entry) =>

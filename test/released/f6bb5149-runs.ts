@@ -55,8 +55,8 @@ async function completes(
   const { status } = expected.runs[`trip/${id}`]!
   const { signals, got, notes } = TRIPS[id]!
   if (signals.length > 0) await hasStatus(run, status)
-  // A run keeps the code that it has begun with.
-  if (id === 'signals') await upgrade('trip')
+  // A run keeps the code and the rules that it has begun with.
+  if (id === 'signals') await upgrade('trip', "\nexport const rules = '0.5'")
   for (const [name, value] of signals) await run.signal(name, value)
   const { result, error } = await ended(run)
   // `seen` comes from the run's variables, so it equals the stored progress only if the replay was exact.

@@ -8,6 +8,7 @@ import type { ClassStatus } from '@halley/classes'
 import { createTestNetwork } from '@halley/testing'
 import { Refusal } from 'halley-dht/object'
 import { serveSteps } from 'halley-dht/steps/server'
+import { withNamedRules } from '../../packages/measuring/testing/test/released/old-workflows.ts'
 import { eventually } from '../support/wait.ts'
 import { PENDING_MS, unpack } from './archive.ts'
 import { checkDocument } from './checks.ts'
@@ -193,7 +194,7 @@ async function checkBundles(t: TestContext): Promise<void> {
   t.after(network.close)
   const node = network.nodes[0]!
   for (const file of readdirSync(compiled).filter((file) => file.endsWith('.js')))
-    await node.classes.deploy(basename(file, '.js'), { code: readFileSync(join(compiled, file), 'utf8') })
+    await node.classes.deploy(basename(file, '.js'), { code: withNamedRules(readFileSync(join(compiled, file), 'utf8')) })
 
   assert.deepEqual(await node.object('dice', 'one').show!(), [])
   const run = node.workflow('signup', 'ann')

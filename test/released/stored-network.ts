@@ -43,9 +43,9 @@ export async function openStored<Expected extends { readonly openAt: number }>(
       const headers = { 'content-type': 'text/javascript', ...proof }
       return connection.ask<{ owner?: string }>(`/v1/classes/${className}`, { method: 'PUT', headers, body })
     })
-  /** Compiles edition 3 of a class with today's compiler, and deploys it. */
-  const upgrade = async (className: string) =>
-    deploy(className, await classCode(text(`sources/3/${className}.ts`)))
+  /** Compiles edition 3 of a class with today's compiler, and deploys it. @param more further source */
+  const upgrade = async (className: string, more = '') =>
+    deploy(className, await classCode(text(`sources/3/${className}.ts`) + more))
   /** What `show()` of an instance returns. */
   const show = <Shown>(className: string, id: string) =>
     connection.client.object<{ show(): Shown }>(className, id).show()
