@@ -194,9 +194,12 @@ function checkStart(home: string): void {
     atImport.split('\n').filter((url) => !isOwn(url)),
     []
   )
-  const urls = output.split('\n').filter(isOwn)
-  assert.ok(urls.length < 60, `a visiting node loads ${urls.length} chunks, which makes its start slow`)
-  const loaded = urls.map((url) => readFileSync(new URL(url), 'utf8')).join()
+  const urls = output.split('\n').filter((line) => line !== '')
+  assert.ok(urls.length < 600, `a visiting node loads ${urls.length} modules, which makes its start slow`)
+  const loaded = urls
+    .filter(isOwn)
+    .map((url) => readFileSync(new URL(url), 'utf8'))
+    .join()
   const chunks = globSync(join(home, INSTALLED, 'dist/{chunks,packages,sandbox}/**/*.js'))
   const all = chunks.map((path) => readFileSync(path, 'utf8')).join()
   // Of Raft, the sandbox, and the compiler's parser.
@@ -284,7 +287,10 @@ function checkOneLibp2p(home: string): void {
 function bundle(home: string, file: string): string {
   const flags = ['--bundle', '--platform=node', '--format=esm', '--outdir=out']
   run(home, 'npx', 'esbuild', file, ...flags, ...NATIVE.map((name) => `--external:${name}`))
-  return join('out', file)
+  const path = join('out', file)
+  // Such a call fails in an ES module, but only when it is reached, as with the option `mdns`.
+  assert.equal(/\b__require\(".*/.exec(readFileSync(join(home, path), 'utf8'))?.[0], undefined)
+  return path
 }
 
 /** The manual's command bundles a program, which then runs where no package is installed, and also beside the native ones. */
