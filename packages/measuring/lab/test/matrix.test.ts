@@ -43,6 +43,8 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'a table of R': '"a" "b" "c"\n"a" NA 40.5 1200\n"b" 40.5 NA 95\n"c" 1200 95 NA\n',
     'other names for the hosts of pairs': `here,there,rtt_ms\n${PAIRS}`,
     'half a matrix with names': ',a,b,c\na,,,\nb,40.5,,\nc,1200,95,\n',
+    'an empty diagonal': ',40.5,1200\n40.5,,95\n1200,95,\n',
+    'accents in either form': 'ö,b,40.5\no\u0308,c,1200\nb,c,95\n',
     'half a matrix': '0,,\n40.5,0,\n1200,95,0\n',
     'semicolons and decimal commas': 'sep=;\n0;40,5;1.200\n40,5;0;95\n1.200;95;0\n',
     'spaces and decimal commas': '0 40,5 1200\n40,5 0 95\n1200 95 0\n',

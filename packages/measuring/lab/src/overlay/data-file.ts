@@ -67,7 +67,7 @@ const UNIT_IN_TITLE = /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?
 
 /** Finds the table in a file, and gives it to `read`. @throws RangeError, which names the file */
 export function readDataFile<T>(path: string, shape: Shape, log: DataLog, read: (table: DataTable) => T): T {
-  const text = decodeText(readFileSync(path))?.replace(/\r\n?/g, '\n')
+  const text = decodeText(readFileSync(path))?.normalize('NFKC').replace(/\r\n?/g, '\n')
   if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
   try {
     const start = findStart(text, shape)
@@ -135,8 +135,9 @@ function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
     // A row may continue in the next line.
     const cells = cellsOf(line, separator) ?? line.split(separator)
     const names = cells.filter(Boolean).length
-    const isWide = cells.length === sample.length && names >= (cells[0] === '' ? 2 : 3)
-    if (fits(cells) || (isWide && !isComment({ cells })))
+    // A title has few cells. Any other line is a header or a damaged row, and must not be skipped.
+    const isTitle = names < (cells[0] === '' ? 2 : 3) && !cells.slice(1).some(isQuantity)
+    if (fits(cells) || (cells.length === sample.length && !isTitle && !isComment({ cells })))
       return { line: at + 1, cells, separator, isHeader: !fits(cells) }
   }
   throw new TableError(1, `no table begins in the first lines; ${advice}`)
@@ -161,9 +162,10 @@ export function columnsNamed(header: Cells, names: readonly string[]): Named[] {
   })
 }
 
-/** The only column with one of these names, if there is one. @throws TableError */
+/** The column with the first of these names that the header has. @throws TableError */
 export function columnNamed({ line, cells }: Row, names: readonly string[]): Named | undefined {
-  const [column, second] = columnsNamed(cells, names)
+  const [column, second] =
+    names.map((name) => columnsNamed(cells, [name])).find(({ length }) => length > 0) ?? []
   if (column === undefined || second === undefined) return column
   throw new TableError(line, `'${cells[column.at]}' and '${cells[second.at]}' mean the same; rename one`)
 }

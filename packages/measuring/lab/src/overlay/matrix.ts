@@ -39,6 +39,8 @@ interface Measured extends Matrix {
 }
 
 const MAX_MS = 600_000
+/** A host may have a number as its name, but not such a one. */
+const FRACTION = /^\d+[.,]\d+$/
 
 const FROM = ['from', 'src', 'source']
 const TO = ['to', 'dst', 'destination']
@@ -116,7 +118,7 @@ function asMatrix(table: DataTable): Measured | undefined {
     (corner === '' || !isTime(corner)) &&
     all.length === width &&
     new Set(beside).size === beside.length &&
-    beside.every((name) => name !== '' && rowOf.has(name))
+    beside.every((name) => name !== '' && !FRACTION.test(name) && rowOf.has(name))
   if (hasBothNames && corner === '' && above.every(isTime) && all[1]?.cells[1] === '')
     throw new TableError(
       start.line,
@@ -175,7 +177,7 @@ function asPairs(table: DataTable): Measured {
   )
   const hosts = new Map<string, number>()
   const numberOf = (cell: string): number => {
-    if (/^\d+[.,]\d+$/.test(cell)) throw new CellError(`is no host; ${SHAPE.advice}`)
+    if (FRACTION.test(cell)) throw new CellError(`is no host; ${SHAPE.advice}`)
     const number = hosts.getOrInsert(hostOf(nameIn(cell)), hosts.size)
     if (number >= MAX_HOSTS) throw new CellError(`is one host too many; allowed are ${MAX_HOSTS}`)
     return number

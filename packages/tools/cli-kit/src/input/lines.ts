@@ -7,15 +7,11 @@ const NOT_TEXT = 'ERR_ENCODING_INVALID_ENCODED_DATA'
 /**
  * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line end, so it
  * is empty if the text ends with one.
- * @param isLenient invalid bytes become U+FFFD
  * @throws an error for which `isNotText` holds
  */
-export async function* linesOf(
-  source: AsyncIterable<Uint8Array>,
-  { isLenient = false } = {}
-): AsyncGenerator<string> {
+export async function* linesOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   let parts: string[] = []
-  for await (const text of textOf(source, !isLenient)) {
+  for await (const text of textOf(source)) {
     const [first = '', ...others] = text.split('\n')
     parts.push(first)
     for (const next of others) {
@@ -32,8 +28,8 @@ export function isNotText(error: unknown): boolean {
 }
 
 /** `decodeText` for a stream. @throws an error for which `isNotText` holds */
-export async function* textOf(source: AsyncIterable<Uint8Array>, fatal = true): AsyncGenerator<string> {
-  const decoder = new TextDecoder('utf-8', { fatal })
+export async function* textOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder('utf-8', { fatal: true })
   for await (const bytes of source) {
     // UTF-16 without a byte order mark is valid UTF-8 full of NULs.
     if (bytes.includes(0)) throw Object.assign(new TypeError('the text has a NUL'), { code: NOT_TEXT })
