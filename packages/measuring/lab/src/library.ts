@@ -19,7 +19,6 @@ import type { LookupRow, NodeRow } from './rows.ts'
 
 export * from './protocols/api.ts'
 export type { Estimate, LookupRow, NodeRow, Settings, Verdict, Warning }
-export { ExperimentError, LabError }
 
 export interface ExperimentOptions {
   /** The folder for the results. By default the name of the experiment, and `-results` or `-local-results`. */

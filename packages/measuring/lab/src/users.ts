@@ -1,6 +1,6 @@
 // Tracks what the clients of an experiment have seen of each object, in order to detect stale reads and to supply the context of each put.
 // A context is the version vector that tells Halley which versions a put replaces. Used with both whole simulated nodes and real ones.
-import { descends, EMPTY_VECTOR, getOrInsert, join, type Value, type VersionVector } from '@halley/model'
+import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@halley/model'
 
 /** The number of recent puts remembered per object. A get rarely misses more. */
 const MAX_RECENT_PUTS = 1_000
@@ -46,7 +46,7 @@ export class Users {
   }
 
   #known(key: string): ObjectHistory {
-    return getOrInsert(this.#objects, key, () => ({ context: EMPTY_VECTOR, puts: [], dropped: 0 }))
+    return this.#objects.getOrInsertComputed(key, () => ({ context: EMPTY_VECTOR, puts: [], dropped: 0 }))
   }
 }
 

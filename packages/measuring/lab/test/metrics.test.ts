@@ -101,16 +101,6 @@ test('a wrong name of a metric is answered with the right ones', () => {
   assert.match(metricFault('latency') ?? '', /latency\.mean, \.min/)
   assert.match(metricFault('latency.best of 3') ?? '', /latency\.mean, \.min/)
   assert.match(metricFault('hops.sum') ?? '', /or the share with a number such as hops\.share3/)
-  const meant: readonly (readonly [written: string, name: string])[] = [
-    ['latency.average', 'latency.mean'],
-    ['latency.median', 'latency.p50'],
-    ['latency.95th', 'latency.p95'],
-    ['RDP', 'stretch.mean'],
-    ['success rate', 'success'],
-    ['Path length', 'hops.mean']
-  ]
-  for (const [written, name] of meant)
-    assert.equal(metricFault(written), `there is no metric ${written}; did you mean ${name}?`)
   assert.match(metricFault('speed') ?? '', /there is no metric speed; there are lookups, success/)
   assert.match(metricFault('get.load.max') ?? '', /there is no metric/)
   assert.match(metricFault('constructor') ?? '', /there is no metric/)

@@ -1,9 +1,7 @@
 // The experiment file: what is read from it, and what its errors say.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Experiment, ExperimentError, readExperiment, SECTIONS } from '../src/experiment/read.ts'
-import { FIELDS, fieldsByPath } from '../src/experiment/settings.ts'
-import { OTHER_FIELDS, OTHER_VALUES } from '../src/experiment/synonyms.ts'
+import { type Experiment, ExperimentError, readExperiment } from '../src/experiment/read.ts'
 
 const read = (text: string): Experiment => readExperiment(text, '/lab/one.yaml')
 
@@ -197,9 +195,9 @@ describe('errors of an experiment file', () => {
       "1: overlay.protocol is 'can'; allowed: kademlia, kad-dht, pastry, chord or ring"
     ],
     [
-      'a value that the file calls otherwise, and fields that may belong to it',
+      'a value that is not allowed, and fields that may belong to it',
       'overlay: { protocol: one-hop, spread: 1 s }',
-      "1: overlay.protocol is 'one-hop'; allowed: kademlia, kad-dht, pastry, chord or ring; or a .ts or .js file (did you mean ring?)"
+      "1: overlay.protocol is 'one-hop'; allowed: kademlia, kad-dht, pastry, chord or ring; or a .ts or .js file"
     ],
     [
       'a share as papers write it',
@@ -253,8 +251,8 @@ describe('errors of an experiment file', () => {
     ],
     [
       'a field of a group within the group',
-      'churn: { model: weibull }',
-      "1: there is no field 'churn.model'; did you mean churn.sessions.distribution or churn.absences.distribution?"
+      'churn: { distribution: weibull }',
+      "1: there is no field 'churn.distribution'; did you mean churn.sessions.distribution or churn.absences.distribution?"
     ],
     [
       'tables that stay as they are, and nodes that come',
@@ -267,35 +265,11 @@ describe('errors of an experiment file', () => {
   for (const [what, text, says] of cases)
     it(what, () => assert.ok(faults(text).startsWith(says), `${faults(text)}\n\nrather than\n\n${says}`))
 
-  it('names the field that is called otherwise in papers', () => {
-    const called = {
-      'overlay.bucketSize': 'overlay.k',
-      'overlay.leaf set size': 'overlay.siblings',
-      'overlay.β': 'overlay.returned',
-      'overlay.stabilization interval': 'overlay.stabilize',
-      'latency.mean': 'latency.roundTrip',
-      'churn.lifetimes': 'churn.sessions',
-      packetLoss: 'loss',
-      peers: 'nodes',
-      metrics: 'measure',
-      concurrency: 'overlay.alpha'
-    }
-    for (const [written, path] of Object.entries(called))
-      assert.equal(faults(`${written}: 5`), `1: there is no field '${written}'; did you mean ${path}?`)
-  })
-
-  it('knows other words only for fields and values that there are', () => {
-    const known = new Set([
-      ...fieldsByPath(FIELDS).keys(),
-      'churn.sessions',
-      'churn.absences',
-      'workload.sizes'
-    ])
-    for (const path of [...Object.keys(OTHER_FIELDS), ...Object.keys(OTHER_VALUES)])
-      assert.ok(known.has(path) || SECTIONS.includes(path), path)
-    for (const [path, values] of Object.entries(OTHER_VALUES))
-      for (const value of Object.keys(values))
-        assert.ok('value' in fieldsByPath(FIELDS).get(path)!.read(value), `${path}: ${value}`)
+  it('lists the fields of the group if no name is near', () => {
+    assert.match(
+      faults('overlay.bucketSize: 5'),
+      /no field 'overlay.bucketSize'; there are protocol, .*\bk\b/
+    )
   })
 
   it('(N, R, W) is written as in papers, and swept together', () => {

@@ -3,7 +3,6 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { escaped } from '@halley/drawing'
-import { getOrInsert } from '@halley/model'
 import { parse, stringify } from 'yaml'
 import { LabError } from '../errors.ts'
 import { readExperiment } from '../experiment/read.ts'
@@ -113,7 +112,7 @@ async function columnOf(folder: string, rows: Rows, column: 'seen' | 'named') {
     folder,
     rows
   ))
-    getOrInsert(lists, row.variant, () => []).push(row[column] ?? [])
+    lists.getOrInsertComputed(row.variant, () => []).push(row[column] ?? [])
   return ({ name }: Variant) => lists.get(name)?.flat() ?? []
 }
 

@@ -3,7 +3,6 @@
 import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
-import { getOrInsert } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
 import { type RunOptions, runExperiment } from '../results/folder.ts'
@@ -158,7 +157,8 @@ function settingsIn(folder: string): About {
 /** The nodes that the visits name. Addresses that were not visited are lost, and so their nodes are unknown. */
 function observationsOf(visits: readonly Visit[]): Observations {
   const nodes = new Map<string, FoundNode>()
-  const find = (id: string, hops: number) => getOrInsert(nodes, id, () => ({ id, hops, addresses: [] }))
+  const find = (id: string, hops: number) =>
+    nodes.getOrInsertComputed(id, () => ({ id, hops, addresses: [] }))
   for (const { address, expected, id, isBeyondLimit, neighbors = [] } of visits) {
     const hops = nodes.get(expected ?? '')?.hops ?? 0
     for (const one of [expected, isBeyondLimit ? undefined : id].filter((one) => one !== undefined)) {

@@ -2,7 +2,6 @@
 import { editDistance } from '@halley/model/spelling'
 import { joinWithOr } from './quantities.ts'
 import { FIELDS, type Field, fieldsByPath, PHASE_FIELDS } from './settings.ts'
-import { fieldsForSynonym } from './synonyms.ts'
 
 export type Fields = ReadonlyMap<string, Field<unknown>>
 
@@ -37,24 +36,18 @@ export function unknownField(
   const group = childrenOf(fields, writtenGroup).length > 0 ? writtenGroup : parent
   const name = path.slice(group.length)
   const allowed = [...childrenOf(fields, group), ...(group === '' ? sections : [])]
-  const exists = (one: string): boolean =>
-    fields.has(one) || childrenOf(fields, `${one}.`).length > 0 || sections.includes(one)
-  const synonyms = fieldsForSynonym(name).filter(exists)
   const namesakes = [...fields.keys()].filter((one) => one.split('.').at(-1) === name)
   // The first guess that finds something is shown.
   const guesses = [
-    // A paper's name for a field of this group.
-    synonyms.filter((one) => one.startsWith(group) && !one.slice(group.length).includes('.')),
     // A typo.
     allowed
       .filter((one) => isTypoOf(one, name))
       .slice(0, 1)
       .map((one) => group + one),
     // A field that lies deeper in this group.
-    [...synonyms, ...namesakes].filter((one) => group !== '' && one.startsWith(group)),
+    namesakes.filter((one) => group !== '' && one.startsWith(group)),
     // A field of another group.
-    namesakes,
-    synonyms
+    namesakes
   ]
   const guess = guesses.find((paths) => paths.length > 0)
   const hint = guess === undefined ? `there are ${joinWithOr(allowed)}` : `did you mean ${joinWithOr(guess)}?`

@@ -6,7 +6,6 @@ import { type Entry, type ExperimentDocument, scalarText } from './document.ts'
 import { childrenOf, type Fields, fieldAt, unknownField, valueForGroup } from './field-paths.ts'
 import { joinWithOr } from './quantities.ts'
 import { EXCLUSIVE_FIELDS, FILE, type Field, isProtocolFile } from './settings.ts'
-import { valueForSynonym } from './synonyms.ts'
 
 /** A field's value in one layer. */
 export interface LayerValue {
@@ -85,9 +84,8 @@ export class LayerReader {
     if (written.trim() === '') return refuse('empty', '')
     const outcome = field.read(written)
     if ('wrong' in outcome) {
-      const intended = valueForSynonym(path, written)
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
-      return refuse(`'${written}'`, intended === undefined ? outcome.wrong : `did you mean ${intended}?`)
+      return refuse(`'${written}'`, outcome.wrong)
     }
     const isPath = field.allowed === FILE || (path === 'overlay.protocol' && isProtocolFile(written))
     return { value: isPath ? this.#pathOf(written) : outcome.value, written, line }

@@ -15,7 +15,6 @@ import {
   readTime,
   showTime
 } from './quantities.ts'
-import { normalizeWord } from './synonyms.ts'
 
 export interface Field<T> {
   /** One sentence for the manual. */
@@ -671,17 +670,17 @@ export interface Settings
     ValuesOf<typeof FIELDS>,
     'parameters' | 'odd' | 'overlay' | 'collect' | 'upkeep' | 'observe' | 'churn'
   > {
-  /** The settings of earlier releases lack `fill`. */
+  /** Stored settings may lack `fill`. */
   readonly churn: Omit<ValuesOf<typeof FIELDS.churn>, 'fill'> & { readonly fill?: boolean }
   /** The milliseconds between two collections of the rows of measuring objects, or `end` for a single one. */
   readonly collect?: number | 'end' | undefined
   /** The milliseconds between two rounds in which a simulated node pings its neighbours and compares its copies. */
   readonly upkeep?: number | undefined
-  /** The settings of earlier releases lack `again`. */
+  /** Stored settings may lack `again`. */
   readonly observe: Omit<ValuesOf<typeof FIELDS.observe>, 'again'> & { readonly again?: boolean }
-  /** The settings of earlier releases lack `halley`. */
+  /** Stored settings may lack `halley`. */
   readonly overlay: Omit<ValuesOf<typeof FIELDS.overlay>, 'halley'> & { readonly halley?: boolean }
-  /** Absent in the settings of earlier releases of Halley. */
+  /** Stored settings may lack it. */
   readonly odd?: ValuesOf<typeof FIELDS.odd>
   /** The parameters of a user's protocol that the experiment sets. */
   readonly parameters: Readonly<Record<string, number | boolean | string>>
@@ -708,4 +707,9 @@ export function fieldsByPath(fields: object, prefix = ''): Map<string, Field<unk
 
 function isField(one: object): one is Field<unknown> {
   return 'allowed' in one && typeof one.allowed === 'string'
+}
+
+/** `log-normal`, `Log normal` and `lognormal` are one word. */
+function normalizeWord(word: string): string {
+  return word.toLowerCase().replace(/[-_ ]/g, '')
 }

@@ -13,7 +13,6 @@ import {
   encodeMessage,
   encodeValue,
   type GetResponse,
-  getOrInsert,
   hashBits,
   join,
   type Message,
@@ -434,7 +433,7 @@ class Run {
         return
       }
       case 'stored': {
-        const holders = getOrInsert(this.#holders, event.key, () => new Set())
+        const holders = this.#holders.getOrInsertComputed(event.key, () => new Set())
         const before = holders.size
         if (event.forgotten) holders.delete(event.node)
         else if (event.record !== undefined) holders.add(event.node)
@@ -447,12 +446,12 @@ class Run {
   }
 
   #sizeOf(message: Message): number {
-    return getOrInsert(this.#sizes, message, () => encodeMessage(message).length)
+    return this.#sizes.getOrInsertComputed(message, () => encodeMessage(message).length)
   }
 
   #workOf(node: NodeId): Work {
     const none = (): Work => ({ served: 0, sentBytes: 0, receivedBytes: 0, instructions: 0 })
-    return getOrInsert(this.#work, numberOf(node), none)
+    return this.#work.getOrInsertComputed(numberOf(node), none)
   }
 
   /** The user request on whose behalf this RPC is sent. */

@@ -5,7 +5,7 @@
 // collections, retries and concurrent versions repeat no row, and the object needs no cursor. Any other answer is one row of that collection.
 import { setTimeout } from 'node:timers/promises'
 import { eachOf } from '@halley/clock'
-import { CountMap, getOrInsert, isPlainObject, toJson, type Value } from '@halley/model'
+import { CountMap, isPlainObject, toJson, type Value } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import type { Cell, FailureRow, ObjectResults, ObjectRow } from '../rows.ts'
 
@@ -160,13 +160,15 @@ export class Collector {
   #countFailure(failure: LoggedFailure): void {
     const { key, event, text } = failure
     const group = `${event} ${text.replace(/\w+/g, (word) => (/\d/.test(word) ? '' : word))}`
-    getOrInsert(this.#failures, group, () => ({ first: failure, keys: new Set<string>() })).keys.add(key)
+    this.#failures
+      .getOrInsertComputed(group, () => ({ first: failure, keys: new Set<string>() }))
+      .keys.add(key)
     this.#counts.add(group, 1)
     if (event === 'collect') this.#isRead.set(Number(key), false)
   }
 
   #takenOf(object: number): CountMap<string> {
-    return getOrInsert(this.#taken, object, () => new CountMap<string>())
+    return this.#taken.getOrInsertComputed(object, () => new CountMap<string>())
   }
 
   #newRows(object: number, lists: readonly (readonly Value[])[]): Pick<NewRows, 'rows' | 'hasGap'> {

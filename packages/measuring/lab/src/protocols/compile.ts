@@ -48,7 +48,7 @@ function build(path: string, options: Pick<BuildOptions, 'format' | 'sourcemap' 
       metafile: true,
       bundle: true,
       platform: 'node',
-      target: 'node22.18',
+      target: 'node26',
       external: ['halley-dht/lab'],
       // A tsconfig.json nearby must not change the results.
       tsconfigRaw: {},

@@ -287,7 +287,7 @@ export class Kademlia extends Peer {
     // Kademlia, section 2.3: a new node refreshes all buckets further away than its nearest neighbour.
     if (!isFirst) this.#refresh(() => true)
     this.#planRefresh(now)
-    // The second random number is unused. It is still drawn, because every seed would otherwise give other results than in earlier versions.
+    // The second random number is unused. It is drawn so that a seed repeats the runs that users have stored.
     const [share = 1] = isFirst ? [random.next(), random.next()] : []
     if (stabilize > 0 && siblings > 0)
       this.every(stabilize, () => this.#askSibling(), now + share * stabilize)

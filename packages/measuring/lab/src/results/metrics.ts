@@ -8,7 +8,6 @@
 //   own.swaps.mean       a quantity that a user's protocol declares
 //   rows.silent.p50      a column of the rows that objects have measured (objects.ts)
 import { OF_A_COLUMN } from '../experiment/plots.ts'
-import { metricForSynonym } from '../experiment/synonyms.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
 import { deviation, type Estimate, mean, quantile, sum } from './statistics.ts'
 import { type Period, type Phases, Timeline } from './timeline.ts'
@@ -194,9 +193,6 @@ export function metricFault(name: string): string | undefined {
     isOwn || Object.hasOwn(OF_LOOKUPS, quantity) || (Object.hasOwn(OF_NODES, quantity) && bare === name)
   const isCounted = isOwn || COUNTED.includes(quantity)
   if (isKnown && STATISTIC.test(statistic) && (isCounted || !statistic.startsWith('share'))) return undefined
-  const intended = metricForSynonym(name)
-  if (intended !== undefined && intended !== name && metricFault(intended) === undefined)
-    return `there is no metric ${name}; did you mean ${intended}?`
   if (isKnown)
     return `${quantity} needs a statistic: ${quantity}.mean, .min, .max, .sd, a percentile such as ${quantity}.p99${
       isCounted ? `, or the share with a number such as ${quantity}.share3` : ''

@@ -128,7 +128,7 @@ async function periodsAt(retries: Retries, key: string): Promise<PeriodsByNode |
   throw foreign(key)
 }
 
-/** The object's timers tell its intervals, whichever command or release made it. @throws CliError OBJECT_FOREIGN */
+/** The object's timers tell its intervals. @throws CliError OBJECT_FOREIGN */
 async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
   const { versions } = await retries.get<{ versions: { timers?: Timer[] }[] }>(objectPath(key, '/inspect'))
   const timers = versions.flatMap(({ timers = [] }) => timers)

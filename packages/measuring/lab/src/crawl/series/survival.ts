@@ -1,6 +1,5 @@
 // The distribution of session lengths by Kaplan and Meier's estimator, in which a session whose end was not seen counts as lasting at least
 // as long as it was seen. `halley lab crawl` and `halley lab watch` both use it.
-import { getOrInsert } from '@halley/model'
 
 /** From this length on, only `share` of the sessions are still running. `low` and `high` bound its 95 % confidence interval. */
 export interface Step {
@@ -38,7 +37,7 @@ export class Survival {
 
   /** @param errorMs the most by which this length can be wrong */
   add(ms: number, kind: 'ended' | 'censored', errorMs = 0): void {
-    getOrInsert(this.#byLength, ms, () => ({ ended: 0, censored: 0 }))[kind]++
+    this.#byLength.getOrInsertComputed(ms, () => ({ ended: 0, censored: 0 }))[kind]++
     this[kind]++
     this.longestMs = Math.max(this.longestMs, ms)
     this.#errorMs = Math.max(this.#errorMs, errorMs)
