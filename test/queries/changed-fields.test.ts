@@ -3,9 +3,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
-import { isInShare, LEVELS, sha256 } from '@halley/model'
+import { isInShare, sha256 } from '@halley/model'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
-import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { ComputedIndex, LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'
 import { IndexCopies } from '../../packages/ordered/classes/src/classes/index-copies.ts'
@@ -482,16 +481,6 @@ test('a node that has missed the rename reads no upgraded instance, and what it 
   await other.classes.call('note', 'late', 'save', [1])
   mock.restore()
   assert.equal((await node.classes.status('note')).outdated, 1)
-  assert.deepEqual(await list(), publicNotes({ isHidden: false }))
-})
-
-test('beside a node of 0.3.0, the catalog says which versions the instances have, and cursors have its form', async (t) => {
-  t.mock.method(PeerVersions.prototype, 'readByAll', () => LEVELS.fields - 1)
-  const { node, deploy, list, swept } = await start(t)
-  const { next } = await node.classes.query('note', 'all', { limit: 1 })
-  assert.ok(next?.startsWith(sha256(JSON.stringify(['note', ['rank']])).slice(0, 8)))
-  await deploy(RENAMED, 50)
-  await swept()
   assert.deepEqual(await list(), publicNotes({ isHidden: false }))
 })
 

@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { IndexFilter, IndexQuery } from '@halley/class-model'
-import { createPrng, OLDEST_PEER, type Value } from '@halley/model'
+import { createPrng, type Value } from '@halley/model'
 import { createTestNetwork, type TestNode } from '@halley/testing'
-import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { classCode } from '../support/class-code.ts'
 
 const SOURCE = `import { comet, count, indexes, query } from 'halley-dht/object'
@@ -220,25 +219,6 @@ test('filters and lists', async (t) => {
       code: 'SCAN_EXCEEDED'
     })
   })
-
-  await t.test(
-    'beside a member of 0.3.0 the deploy is refused, and operators still get their lists',
-    async (t) => {
-      const query = { where: { team: { in: ['b', 'é', 'a'] } }, limit: 7, reverse: true }
-      const { items } = await b.classes.query('issue', 'ranked', query)
-      const readByAll = t.mock.method(PeerVersions.prototype, 'readByAll', () => OLDEST_PEER.forms)
-      assert.deepEqual((await b.classes.query('issue', 'ranked', query)).items, items)
-      const deploy = async (range: string) =>
-        a.classes.deploy('other', {
-          code: await classCode(`import { count, indexes } from 'halley-dht/object'
-          export default class A { n = 0; static indexes = indexes({ n: { key: ['n'] } }); static async f() { return count(A, 'n', ${range}) } }`)
-        })
-      for (const range of ['{ filter: { n: 1 } }', '{ where: { n: { in: [1] } } }'])
-        await assert.rejects(deploy(range), { code: 'INDEX_UNSUPPORTED', message: /0\.3\.0/ })
-      await deploy('{ where: { n: { gt: 1 } } }')
-      readByAll.mock.restore()
-    }
-  )
 
   await t.test('during a rollout to a share, a filter sees the initial value of a new field', async () => {
     const source = SOURCE.replace("team = ''", "team = ''; level = 3").replace(

@@ -1,5 +1,5 @@
 // The live pages of `usePaginatedQuery`, compared with a plain model. The pages and cursors are a node's real ones. The groups are a sorted
-// list, which ignores `spans` as a leader of 0.3.0 does, and the watches report in a drawn order. Set SEEDS for a wider search.
+// list, and the watches report in a drawn order. Set SEEDS for a wider search.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
@@ -28,9 +28,9 @@ function start(t: TestContext, query: IndexQuery) {
     async read(questionFor) {
       const question = questionFor({ id: 'id', definition } as never)
       assert.ok(question.op === 'page')
-      const { span, limit } = question
+      const { span, spans = [span], limit } = question
       const found = [...entries.values()]
-        .filter(([position]) => isInSpan(position, span))
+        .filter(([position]) => isInSpan(position, span) && spans.some((one) => isInSpan(position, one)))
         .sort(([a], [b]) => (a < b === span.reverse ? 1 : -1))
       const answer = {
         ...EMPTY_ANSWER,

@@ -85,7 +85,7 @@ test('a result is provisional if an instance has too many rows for a copy', asyn
 })
 
 for (const isLarge of [false, true])
-  test(`a query of 0.4.0 has all instances of a ${isLarge ? 'large' : 'small'} class whose failing upgrade writes no indexed field`, async (t) => {
+  test(`a query of stored code that omits nothing has all instances of a ${isLarge ? 'large' : 'small'} class whose failing upgrade writes no indexed field`, async (t) => {
     if (isLarge) t.mock.property(LARGE_CLASS, 'instances', 1)
     const [old]: [Bundles] = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())
     await using network = await createTestNetwork({ nodes: 3, story: false })

@@ -1,9 +1,8 @@
 // Unique indexes in the test network. The simulator tries them under faults (packages/measuring/simulator/src/ordered/signups.ts).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { OLDEST_PEER, type Value } from '@halley/model'
+import { type Value } from '@halley/model'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '@halley/testing'
-import { PeerVersions } from '../../packages/dht/membership/src/peers/versions.ts'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { Sweeps } from '../../packages/ordered/classes/src/classes/sweep.ts'
 import { classCode } from '../support/class-code.ts'
@@ -232,16 +231,6 @@ test('a call that upgrades its instance is refused only for the keys that its me
   assert.equal(await call('b', 'visit'), 1)
   await assert.rejects(set('c', { email: 'x' }), TAKEN)
   assert.deepEqual([(await read('b')).email, (await read('c')).email], ['x', 'y'])
-})
-
-test('beside a member of 0.3.0 the deploy is refused, and no call takes a key', async (t) => {
-  const { deploy, call, set } = await start(t)
-  t.mock.method(PeerVersions.prototype, 'readByAll', () => OLDEST_PEER.forms)
-  await assert.rejects(deploy(UNIQUE, 'other() {}'), { code: 'INDEX_UNSUPPORTED', message: /0\.3\.0/ })
-  await assert.rejects(set('a', { email: 'x' }), { code: 'BUSY', message: /Update all nodes/ })
-  assert.equal(await call('a', 'visit'), 1)
-  await deploy(PLAIN)
-  await set('a', { email: 'x' })
 })
 
 test('an open network needs --allow-query, as for queries', async (t) => {

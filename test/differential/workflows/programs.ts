@@ -10,26 +10,11 @@ export const ANSWER_MS = { prompt: 2_000, slow: 8_000 }
 
 const SIGNALS = ['a', 'b', 'c']
 
-/** Ways to dress up an arm of a race, none of which changes its value. */
-const DRESSES = [
-  (arm: string) => `${arm}.then((value) => value)`,
-  (arm: string) => `${arm}.then((value) => Promise.resolve(value))`,
-  (arm: string) => `${arm}.catch((error) => Promise.reject(error))`,
-  (arm: string) => `${arm}.finally(() => count++)`,
-  (arm: string) => `Promise.resolve().then(() => ${arm})`,
-  (arm: string) => `(async () => ${arm})()`,
-  (arm: string) => `(async () => { const value = await ${arm}; count++; return value })()`,
-  (arm: string) => `Promise.race([${arm}, new Promise(() => {})])`,
-  (arm: string) => `Promise.all([${arm}]).then(([value]) => value)`,
-  (arm: string) => `new Promise((resolve, reject) => { ${arm}.then(resolve, reject) })`
-]
-
 export type Statement =
   | { readonly kind: 'call'; readonly label: string }
   | { readonly kind: 'request'; readonly label: string; readonly speed: keyof typeof ANSWER_MS }
   | { readonly kind: 'sleep' | 'timer'; readonly ms: number }
   | Race
-  | { readonly kind: 'batch'; readonly items: Block }
   | { readonly kind: 'all'; readonly branches: readonly Block[] }
   | { readonly kind: keyof typeof CLEANUPS; readonly body: Block; readonly cleanup: Block }
 
@@ -77,21 +62,21 @@ export function drawProgram(prng: Prng): Program {
     const names = SIGNALS.filter((_, at) => at === 0 || prng.chance(0.6))
     const ms = prng.chance(0.6) ? duration() : undefined
     const arms = prng.chance(0.2)
-      ? [`comet.receive(${JSON.stringify(names)}).then(({ value }) => value)`]
+      ? [`comet.receive(${JSON.stringify(names)})`]
       : names.map((name) => `comet.receive('${name}')`)
     if (ms !== undefined) arms.push(`comet.sleep(${ms})`)
-    const dressed = arms.map((arm) =>
-      some(3, () => prng.pick(DRESSES)).reduce((text, dress) => dress(text), arm)
-    )
     return {
       kind: 'race',
       label: label(),
       names,
       ms,
-      source: `Promise.${prng.pick(['race', 'any'])}([${dressed}])`
+      source: `Promise.${prng.pick(['race', 'any'])}([${arms}])`
     }
   }
-  /** Only one branch receives, and none has timers, because the order of events at the same time is not specified. */
+  /**
+   * Only one branch receives, and none has timers or cleans up without an error, because the order of events at
+   * the same time is not specified.
+   */
   const block = (depth: number, place: 'alone' | 'first' | 'other'): Block =>
     some(3, (): Statement => {
       const choice = prng.below(depth > 0 ? 10 : 6)
@@ -99,15 +84,15 @@ export function drawProgram(prng: Prng): Program {
       if (choice < 5 && place !== 'other') return race()
       if (choice < 6)
         return { kind: place === 'alone' && prng.chance(0.5) ? 'timer' : 'sleep', ms: duration() }
-      if (choice === 6) return { kind: 'batch', items: some(4, step) }
-      if (choice === 7)
+      if (choice < 8)
         return {
           kind: 'all',
           branches: [place === 'other' ? place : ('first' as const), 'other' as const].map((one) =>
             block(depth - 1, one)
           )
         }
-      const kind = prng.pick(Object.keys(CLEANUPS) as (keyof typeof CLEANUPS)[])
+      const kinds = Object.keys(CLEANUPS) as (keyof typeof CLEANUPS)[]
+      const kind = prng.pick(place === 'alone' ? kinds : kinds.slice(2))
       return { kind, body: block(depth - 1, place), cleanup: some(2, step) }
     })
   const cancelsAt = prng.chance(0.75) ? prng.below(5) : undefined
@@ -132,22 +117,19 @@ function printedOne(statement: Statement): string {
     case 'timer':
       return `await new Promise((resolve) => setTimeout(resolve, ${statement.ms}));`
     case 'race':
-      return `await add('${statement.label} ' + await ${statement.source});`
-    case 'batch': {
-      const items = statement.items.map((item) => `async () => { ${printedOne(item)} }`)
-      return `await (async () => { let error; for (const item of [${items}]) try { await item() } catch (found) { error = found } if (error) throw error })();`
-    }
+      return `await add('${statement.label} ' + valueIn(await ${statement.source}));`
     case 'all':
-      return `await Promise.all([${statement.branches.map((branch) => `(async () => { ${printed(branch)} })()`)}]);`
+      return `await join([${statement.branches.map((branch) => `(async () => { ${printed(branch)} })()`)}]);`
     default:
-      return CLEANUPS[statement.kind](printed(statement.body), printed(statement.cleanup))
+      return CLEANUPS[statement.kind](printed(statement.body), `await comet.cleanup(async () => { ${printed(statement.cleanup)} });`)
   }
 }
 
 /** One workflow, whose first argument chooses the program. */
 export function sourceOf(programs: readonly Program[]): string {
-  return `let count = 0
-let round
+  return `let round
+const valueIn = (signal) => signal?.value ?? signal
+const join = async (branches) => { for (const { reason } of await Promise.allSettled(branches)) if (reason) throw reason }
 const add = (line) => comet.object('log', comet.runId).add(round + ' ' + line)
 const post = (speed, label) => fetch('https://out.test/' + speed + '/' + comet.runId, { method: 'POST', body: round + ' ' + label })
 const programs = [${programs.map(({ body }) => `async () => {\n${printed(body)}}`).join(', ')}]

@@ -10,14 +10,14 @@ export interface Seen {
   readonly requests: readonly string[]
 }
 
-const GRACE_MS = 5_000
-
 interface Wait {
   /** Of the signals that end it. */
   readonly names?: readonly string[]
   /** Of a request. */
   readonly speed?: keyof typeof ANSWER_MS
   readonly isCleanup?: boolean
+  /** A cancellation does not end a `setTimeout`. */
+  readonly isTimer?: boolean
   due?: number | undefined
   readonly resolve: (value?: string) => void
   readonly reject: (error: unknown) => void
@@ -33,7 +33,7 @@ export async function expected(program: Program): Promise<Seen> {
 
   const waitFor = (wait: Omit<Wait, 'resolve' | 'reject'>) =>
     new Promise<string | undefined>((resolve, reject) => {
-      if (isThrown && !wait.isCleanup) reject('cancelled')
+      if (isThrown && !wait.isCleanup && !wait.isTimer) reject('cancelled')
       else waits.add({ ...wait, resolve, reject })
     })
   const end = (wait: Wait, value?: string) => waits.delete(wait) && wait.resolve(value)
@@ -55,15 +55,16 @@ export async function expected(program: Program): Promise<Seen> {
         return waitFor({ speed: statement.speed, isCleanup })
       case 'sleep':
       case 'timer':
-        return waitFor({ due: now + statement.ms })
+        return waitFor({ due: now + statement.ms, isTimer: statement.kind === 'timer' })
       case 'race': {
         const value = await waitFor({ names: statement.names, due: statement.ms && now + statement.ms })
         return begin(calls, `${statement.label} ${value}`, isCleanup)
       }
-      case 'batch':
-        return runAll(statement.items, isCleanup)
-      case 'all':
-        return Promise.all(statement.branches.map((branch) => runAll(branch, isCleanup)))
+      case 'all': {
+        const branches = statement.branches.map((branch) => runAll(branch, isCleanup))
+        await Promise.allSettled(branches)
+        return Promise.all(branches)
+      }
       case 'finally':
       case 'using':
         return runAll(statement.body, isCleanup).finally(() => runAll(statement.cleanup, true))
@@ -78,10 +79,10 @@ export async function expected(program: Program): Promise<Seen> {
   /** Lets the program run until it waits for time or for an input. */
   const settle = async (): Promise<void> => {
     await setImmediate()
-    const work = [...waits].filter(({ isCleanup }) => !isCleanup)
+    const work = [...waits].filter(({ isCleanup, isTimer }) => !isCleanup && !isTimer)
     if (cancelledAt !== undefined) {
-      // The cancellation is thrown when the requests in flight have answered, or have had their time.
-      if (isThrown || (work.some(({ speed }) => speed) && now < cancelledAt + GRACE_MS)) return
+      // The cancellation is thrown when the requests in flight have answered.
+      if (isThrown || work.some(({ speed }) => speed)) return
       isThrown = true
       for (const wait of work) if (waits.delete(wait)) wait.reject('cancelled')
       return settle()
@@ -95,9 +96,8 @@ export async function expected(program: Program): Promise<Seen> {
 
   const passTime = async (until: number) => {
     for (;;) {
-      const running = [...waits].filter(({ speed }) => speed || cancelledAt === undefined)
-      const graceEnd = cancelledAt === undefined || isThrown ? until : cancelledAt + GRACE_MS
-      now = Math.min(until, graceEnd, ...running.map(({ due = until }) => due))
+      const running = [...waits].filter(({ speed, isTimer }) => speed || isTimer || cancelledAt === undefined)
+      now = Math.min(until, ...running.map(({ due = until }) => due))
       for (const wait of running) if (wait.due === now) end(wait)
       await settle()
       if (now === until) return
@@ -125,7 +125,5 @@ export async function expected(program: Program): Promise<Seen> {
     }
   }
   await passTime(program.inputs.length * TICK_MS)
-  // A cancelled run ends only when all of its branches have.
-  const isOpen = state === 'cancelled' && waits.size > 0
-  return { state: isOpen ? 'open' : state, calls: calls.sort(), requests: requests.sort() }
+  return { state, calls: calls.sort(), requests: requests.sort() }
 }

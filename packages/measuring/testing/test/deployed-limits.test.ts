@@ -27,7 +27,7 @@ async function start(t: TestContext, code: string, options: TestNetworkOptions =
 }
 
 test('a class and a deployed object get the limits of a server, and the same code in a put does not', async (t) => {
-  // An ordinary static field means nothing, as in earlier releases.
+  // An ordinary static field means nothing.
   const { node, call } = await start(t, await worker('static limits = { instructions: 1 }'))
   assert.equal(await call('count', 300_000), 'counted')
   assert.equal(await call('hold', 60_000_000), 60_000_000)

@@ -143,7 +143,7 @@ test('a success does not overtake the failure that onAnswer has yet to take', as
   assert.deepEqual(await world.heard('a'), ['WEBHOOK_FAILED', 'resent'])
 })
 
-test('an export keeps what has failed and what was resent apart, and an older release would refuse the former', async () => {
+test('an export keeps what has failed and what was resent apart', async () => {
   await using world = await start()
   await using other = await start()
   await world.call('a', 'pay', 2)

@@ -51,7 +51,7 @@ async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
   return { network, a, b, deploy, call, set, ids, fill, [Symbol.asyncDispose]: network.close }
 }
 
-/** What release 0.3.0 hands out after the lot l0, in the index `price`. */
+/** The cursor after the lot l0, in the index `price`. Clients keep cursors across an upgrade. */
 const RELEASED_CURSOR = 'a2d67855BgADgAAAAAAAAABsMA'
 
 const upTo = (length: number) => Array.from({ length }, (_, at) => `l${at}`)

@@ -239,15 +239,15 @@ test('the progress is in no list of fields, and a call that reads writes nothing
 })
 
 // The class has the migration `cents`, and an onPut that returns a state, which loses the progress.
-const RELEASED = readFileSync(new URL('prices-be430ab1.txt', import.meta.url), 'utf8')
+const RELEASED = readFileSync(new URL('released/prices-be430ab1.txt', import.meta.url), 'utf8')
 
-test('an instance whose progress the code of 0.3.0 has lost does not migrate again', async (t) => {
+test('an instance whose progress stored code has lost does not migrate again', async (t) => {
   const { deploy, settled } = await priced(t, RELEASED)
   await deploy(await priceList(CENTS))
   assert.deepEqual(await settled(), [1, 2, 3])
 })
 
-test('the code of 0.3.0 keeps the progress of migrations that it does not declare', async (t) => {
+test('stored code keeps the progress of migrations that it does not declare', async (t) => {
   const { deploy, settled } = await priced(t, await priceList())
   const both = await priceList(
     `double: { batch: 1, each: ({ key, value }) => comet.rows.put(key, value * 2) }, ${CENTS}`

@@ -216,7 +216,7 @@ test('an export keeps the owner, and an import cannot forge one or bypass it', a
   // The signature covers the code, but not the state.
   await node.delete('k')
   await assert.rejects(stranger.import('k', [{ ...stored, value: { text: 'forged' } }]), { code: 'REFUSED' })
-  // The last is what a deploy through a node of 0.6.0 leaves.
+  // A stored object may have lost its owner, as the last one has.
   for (const [key, change] of [
     ['j', {}],
     ['k', { code: v2 }],

@@ -525,7 +525,6 @@ test('comet.id names the instance, however comet is reached', async () => {
   }
   for (const [name, source] of Object.entries(sources)) {
     const code = await classCode(source)
-    assert.equal(code.includes('getASOKey'), name !== 'global', 'the bundle needs no node of 0.4.0')
     await a.classes.deploy(name, { code })
     assert.equal((await a.classes.call(name, 'a/é', 'read')).value, 'a/é', name)
   }

@@ -1,9 +1,7 @@
 // A stuck object shows in its log, in an inspection and in the health, and its remedy ends that. What is resolved at once shows nowhere.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { LEVELS } from '@halley/model'
 import { createOperatorKey, type PutOptions } from 'halley'
-import { announces } from '../../../dht/membership/test/older-peers.ts'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 
 const objectWith = (members = '') =>
@@ -261,11 +259,3 @@ test('only the owner sees the error of a merge if onGet hides the state', async 
   assert.doesNotMatch(JSON.stringify(network.nodes.map((node) => node.logs('hidden'))), /the secret/)
 })
 
-test('a node of 0.8.0 gets an inspection that it can read', async (t) => {
-  const { network, west, cross } = await start(t)
-  await west.put('job', { code: objectWith('onMerge() { return 1 }') })
-  await cross('job')
-  assert.deepEqual(await inspected(await network.join({ visitor: true }), 'job'), ['merge VALUE_INVALID'])
-  announces(t, 'n5', { version: '0.8.0', forms: LEVELS.release08 })
-  assert.deepEqual(await inspected(await network.join({ visitor: true }), 'job'), [])
-})

@@ -119,7 +119,7 @@ test('whoever comes first cannot take a topic over', async (t) => {
   assert.deepEqual(await found(ben), [ann.id, eve.id])
 })
 
-test('a bucket with other code or forged entries, as homes of 0.5.0 allow, is passed over', async (t) => {
+test('a bucket with other code or forged entries is passed over', async (t) => {
   const { network, ann, eve } = await start(t)
   await ann.topics.announce('chat')
   const [[entry], code] = [await entriesAt(eve), (await eve.source(ROOT))[0]!.source]

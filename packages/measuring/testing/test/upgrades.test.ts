@@ -238,9 +238,9 @@ test('a constructor that needs a user fails a sweep only if there is a new field
   assert.deepEqual(await shop.node.as('bob').object('shop', 'one').show!(), { owner: 'ANN', n: 1, gift: 1 })
 })
 
-test('the bundle of an earlier release upgrades in the same way, in both directions', async () => {
+test('a stored bundle without a trial of its own upgrades in the same way, in both directions', async () => {
   await using shop = await start()
-  const code = readFileSync(new URL('vouchers-687cd01b.txt', import.meta.url), 'utf8')
+  const code = readFileSync(new URL('released/vouchers-687cd01b.txt', import.meta.url), 'utf8')
   await shop.node.classes.deploy('shop', { code })
   assert.deepEqual([await shop.call('take'), await shop.call('take')], ['FIRST', 'SECOND'])
   await shop.deploy(`${VOUCHER}; gift = 1`)
@@ -278,7 +278,7 @@ test('onUpgrade changes `this` without changing `previous`, also if the node sup
   assert.equal(await shop.deploy(members), '')
   assert.deepEqual(await shop.call('show'), { tags: ['a', 'b'], '#deep': [5n, 9] })
 
-  // An older node runs the upgrade like this.
+  // `halley try` runs the upgrade like this.
   const url = `data:text/javascript,${encodeURIComponent(await shop.codeOf(members))}`
   const deep = () => ({ list: [{ price: 5n, bytes: Uint8Array.of(9) }] })
   const shared = deep()

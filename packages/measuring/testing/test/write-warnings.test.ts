@@ -1,10 +1,8 @@
 // Tests the warnings about what a put or a deploy does to a single object. Similar but correct code gets none.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { LEVELS } from '@halley/model'
 import { createOperatorKey, type Value, type WriteResult } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
-import { announces } from '../../../dht/membership/test/older-peers.ts'
 import { createTestNetwork } from '../src/index.ts'
 
 const objectWith = (members: string) => `export default { ${members} }`
@@ -126,16 +124,6 @@ test('a counter is warned of only where its siblings would stay', async (t) => {
   for (const store of [node.ordered, node.as('ann').ordered]) {
     assert.equal(textOf(await store.deploy('c', { code, dryRun: true })), '')
     assert.match(textOf(await store.put('d', { code: objectWith('onGet: () => self.n') })), /write `this`/)
-  }
-})
-
-test('a node of 0.7.0 is sent no warning, which it could not read', async (t) => {
-  announces(t, 'n3', { version: '0.7.0', forms: LEVELS.release07 })
-  const { node } = await start(t)
-  const { privateKey: ownerKey, publicKey } = createOperatorKey()
-  for (const store of [node, node.ordered]) {
-    assert.equal(textOf(await store.put('k', { code: objectWith(''), owned: true, ownerKey })), '')
-    assert.equal((await store.get('k')).ownedBy, publicKey)
   }
 })
 

@@ -1,9 +1,7 @@
 // An object with crdt fields through its life: creation, readers, deploys, exports, restarts, rivals, and classes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LEVELS } from '@halley/model'
 import { classCode } from '../../../../../test/support/class-code.ts'
-import { announces } from '../../../../dht/membership/test/older-peers.ts'
 import { createTestNetwork, type TestNode } from '../../src/index.ts'
 import { twoSides } from '../two-sides.ts'
 import { act, objectWith } from './sides.ts'
@@ -329,24 +327,6 @@ test('a class adopts the types by a deploy, and in an ordered one they are plain
   assert.deepEqual([await add(sides.left), await add(sides.right)], [12, 12])
   await sides.heal()
   assert.equal(await add(sides.left), 14)
-})
-
-test('a private cluster with an older member refuses the types, and an open network if that node is a home', async (t) => {
-  announces(t, 'n3', { version: '0.8.0', forms: LEVELS.release08 })
-  const tooNew = { code: 'CODE_INVALID', message: /a release before 0\.9\.0.*Upgrade all nodes/ }
-  for (const open of [false, true]) {
-    await using network = await createTestNetwork({ nodes: 6, open, story: false })
-    const [node] = network.nodes as [TestNode]
-    const keys = Array.from({ length: 12 }, (_, at) => `k${at}`)
-    const homes = await Promise.all(keys.map(async (key) => (await node.lookup(key)).slice(0, 3)))
-    const atOlder = keys[homes.findIndex((ids) => ids.indexOf('n3') > 0)]!
-    const elsewhere = keys[homes.findIndex((ids) => !ids.includes('n3'))]!
-    await node.put(atOlder, { code: 'export default { count: 1 }' })
-    await assert.rejects(node.deploy(atOlder, { code: CODE }), tooNew)
-    await assert.rejects(node.classes.deploy('cart', { code: await classCode(CART) }), tooNew)
-    if (open) await node.put(elsewhere, { code: CODE })
-    else await assert.rejects(node.put(elsewhere, { code: CODE }), tooNew)
-  }
 })
 
 test('the bookkeeping may not outgrow four times the limit of a state', async () => {

@@ -1,4 +1,4 @@
-// Code that declares no crdt field means what it meant in 0.8.0, and still runs there.
+// Code that declares no crdt field may use the name `crdt` for something else.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -41,18 +41,3 @@ test('a bundle may import the types and have a global of their name', async (t) 
   assert.deepEqual((await node.get('k')).value, { x: 1, tags: new Set(['a']) })
 })
 
-test('a node without the global refuses only the classes that have crdt fields', async (t) => {
-  await using network = await createTestNetwork({ nodes: 3 })
-  const folder = temporaryFolder(t)
-  const deploy = async (name: string, field: string) => {
-    const path = join(folder, `${name}.js`)
-    const source = `import * as halley from 'halley-dht/object'
-      const { Refusal } = halley
-      export default class { n = ${field}; add() { throw new Refusal('NO', 'no') } }`
-    writeFileSync(path, source)
-    const code = (await readObject(path)).replace('// halley globals: crdt\n', '')
-    return network.nodes[0]!.classes.deploy(name, { code })
-  }
-  await deploy('plain', '0')
-  await assert.rejects(deploy('typed', 'halley.crdt.counter()'), /need Halley 0\.9\.0/)
-})
