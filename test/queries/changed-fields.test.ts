@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
-import { isInShare, sha256 } from '@halley/model'
+import { isInShare } from '@halley/model'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { ComputedIndex, LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'

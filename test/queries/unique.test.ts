@@ -1,7 +1,7 @@
 // Unique indexes in the test network. The simulator tries them under faults (packages/measuring/simulator/src/ordered/signups.ts).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { type Value } from '@halley/model'
+import type { Value } from '@halley/model'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '@halley/testing'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
 import { Sweeps } from '../../packages/ordered/classes/src/classes/sweep.ts'

@@ -121,7 +121,10 @@ function printedOne(statement: Statement): string {
     case 'all':
       return `await join([${statement.branches.map((branch) => `(async () => { ${printed(branch)} })()`)}]);`
     default:
-      return CLEANUPS[statement.kind](printed(statement.body), `await comet.cleanup(async () => { ${printed(statement.cleanup)} });`)
+      return CLEANUPS[statement.kind](
+        printed(statement.body),
+        `await comet.cleanup(async () => { ${printed(statement.cleanup)} });`
+      )
   }
 }
 

@@ -258,4 +258,3 @@ test('only the owner sees the error of a merge if onGet hides the state', async 
   )
   assert.doesNotMatch(JSON.stringify(network.nodes.map((node) => node.logs('hidden'))), /the secret/)
 })
-

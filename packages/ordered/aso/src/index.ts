@@ -16,7 +16,7 @@ export {
   type RoomSettings
 } from './rooms/room.ts'
 export type { Row, RowPage, RowRange, Rows } from './rows.ts'
-export { type ReadOptions, readObject, scriptOf } from './source.ts'
+export { type ReadOptions, readObject } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'
 export type {
   TrackerAnswer,

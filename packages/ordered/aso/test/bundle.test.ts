@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { classNameOf, isBundle } from '@halley/model'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { readObject, scriptOf } from '../src/index.ts'
+import { readObject, scriptOf } from '../src/source.ts'
 import { bundled, failed, run, succeeded, write } from './support.ts'
 
 const PACKAGES = {

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { readObject, SourceError, scriptOf } from '../src/index.ts'
+import { readObject, SourceError } from '../src/index.ts'
+import { scriptOf } from '../src/source.ts'
 
 const TYPED = `import type { ActiveObject } from '@halley/aso'
 interface Own { n: number }

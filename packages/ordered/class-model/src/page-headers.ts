@@ -103,7 +103,7 @@ function literal(text: string): string {
   const decoded = text.replace(/(?:%[0-9a-f]{2})+/gi, (bytes) =>
     Buffer.from(bytes.replaceAll('%', ''), 'hex').toString()
   )
-  return decoded.normalize().replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+  return RegExp.escape(decoded.normalize())
 }
 
 /** A header, or why the line is none. */

@@ -40,4 +40,3 @@ test('a bundle may import the types and have a global of their name', async (t) 
   await node.put('k', { code: await readObject(path) })
   assert.deepEqual((await node.get('k')).value, { x: 1, tags: new Set(['a']) })
 })
-

@@ -1,10 +1,10 @@
 // A stored workflow with the rules of 0.3 or 0.4 gets today's only when its author confirms that, and no run
 // that has begun changes its rules.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
-import { gunzipSync } from 'node:zlib'
-import { fromJson, RULES, sha256 } from '@halley/model'
+import { RULES, sha256 } from '@halley/model'
+import { readRecording } from '../../../../../test/released/journals/plays.ts'
+import type { StreamsRecording } from '../../../../../test/released/journals/record-streams.ts'
 import { classCode } from '../../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNode } from '../../src/index.ts'
 import { oldBundle } from './old-workflows.ts'
@@ -94,14 +94,7 @@ test('a bundle of 0.9.0 is deployed only if its file names its rules', async (t)
 
 for (const [release, commit] of Object.entries({ '0.3.0': 'be430ab1', '0.6.0': 'ec452fce' }))
   test(`a version that ${release} has stored without the line needs it, and an undo can deploy it again`, async (t) => {
-    const file = new URL(`../../../../../test/released/journals/${commit}-streams.json.gz`, import.meta.url)
-    const { time, objects, code } = fromJson(
-      JSON.parse(gunzipSync(readFileSync(file)).toString())
-    ) as never as {
-      time: number
-      code: string
-      objects: Awaited<ReturnType<TestNode['ordered']['exportOne']>>['objects']
-    }
+    const { time, objects, code } = readRecording<StreamsRecording>(`${commit}-streams`)
     const { classes, ordered } = (await start(t, { time })).node
     const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
     for (const entry of objects) await ordered.import(entry.key, entry.versions, entry)

@@ -24,8 +24,10 @@ test('halley deploy needs the line, and halley undo brings back the version that
   await node.ordered.cut({ id, isImport: true, leaseMs: 0 })
   const folder = temporaryFolder(t)
   const file = join(folder, 'streams.ts')
-  const halley = (...args: string[]) => captured(...args, '--node', gateway.url, '--saves', join(folder, 'saves'))
-  const latest = async () => (await node.classes.list()).find(({ name }) => name === 'streams')?.versions.at(-1)?.hash
+  const halley = (...args: string[]) =>
+    captured(...args, '--node', gateway.url, '--saves', join(folder, 'saves'))
+  const latest = async () =>
+    (await node.classes.list()).find(({ name }) => name === 'streams')?.versions.at(-1)?.hash
 
   await writeFile(file, SOURCE)
   for (const args of [[file], [folder], [file, '--dry-run']]) {
