@@ -3,8 +3,6 @@ import { comet, type RunAccess } from 'halley-dht/object'
 import OpenAI from 'openai'
 import type Account from './account.ts'
 
-export const rules = '0.5'
-
 const TURNS = 10
 
 const TOOLS: OpenAI.ChatCompletionTool[] = [

@@ -1,7 +1,7 @@
 // Counts at two nodes that are not connected, then connects them and compares the sums.
 //
 //   node examples/counter/run.ts
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtempDisposable, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HalleyNode } from 'halley-dht'
@@ -12,10 +12,10 @@ const ALONE = { n: 2, r: 1, w: 1, workers: 1, tuning: GENEROUS_TIMEOUTS } as con
 
 export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./crdt-counter.aso.js', import.meta.url), 'utf8')
-  const folder = await mkdtemp(join(tmpdir(), 'halley-counter-'))
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-counter-'))
   const running: HalleyNode[] = []
   const start = async (name: string, bootstrap: readonly string[] = []) => {
-    const node = await createNode({ ...ALONE, data: join(folder, name), bootstrap })
+    const node = await createNode({ ...ALONE, data: join(folder.path, name), bootstrap })
     running.push(node)
     return node
   }
@@ -39,7 +39,6 @@ export async function runExample(print: Print): Promise<void> {
     print('they meet, and 100 more are counted: both say 111')
   } finally {
     for (const node of running) await node.stop()
-    await rm(folder, { recursive: true, force: true })
   }
 }
 

@@ -2,8 +2,6 @@
 import { comet, type RunAccess } from 'halley-dht/object'
 import type Stock from './stock.ts'
 
-export const rules = '0.5'
-
 const ARTICLES = 50
 const ATTEMPTS = 12
 

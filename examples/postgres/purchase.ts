@@ -3,8 +3,6 @@ import { comet } from 'halley-dht/object'
 import { steps } from 'halley-dht/steps'
 import type { Ledger } from './ledger.ts'
 
-export const rules = '0.5'
-
 // A booking is retried for about four days, so that it outlasts an outage of the database. The default would give up after 15 seconds.
 const ledger = steps<Ledger>('https://ledger.internal', { attempts: 5_000 })
 

@@ -2,7 +2,7 @@
 // client has to merge.
 //
 //   node examples/shopping-cart/split.ts
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtempDisposable, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -21,10 +21,10 @@ export interface Seen {
 const ALONE = { n: 2, r: 1, w: 1 } as const
 
 export async function splitAndHeal(print: (line: string) => void = () => {}): Promise<Seen> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-cart-'))
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-cart-'))
   const running = new Set<HalleyNode>()
   const start = async (name: string, bootstrap: readonly string[] = []): Promise<HalleyNode> => {
-    const node = await createNode({ data: join(folder, name), bootstrap, ...ALONE })
+    const node = await createNode({ data: join(folder.path, name), bootstrap, ...ALONE })
     running.add(node)
     return node
   }
@@ -60,7 +60,6 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
     return { merged, siblings: values, united }
   } finally {
     for (const node of running) await node.stop()
-    await rm(folder, { recursive: true, force: true })
   }
 }
 

@@ -31,8 +31,7 @@ const service = createServer(({ url = '' }, response) => {
 })
 
 const WORKFLOWS = {
-  steps: `export const rules = '0.5'
-  export default async function steps(url: string, rounds: number, width: number) {
+  steps: `export default async function steps(url: string, rounds: number, width: number) {
     let sum = 0
     const step = async () => Number(await (await fetch(url, { method: 'POST' })).text())
     for (let round = 0; round < rounds; round++)
@@ -40,7 +39,6 @@ const WORKFLOWS = {
     return sum
   }`,
   sleeper: `import { comet } from 'halley-dht/object'
-  export const rules = '0.5'
   export default async function sleeper() {
     await comet.sleep('3d')
   }`

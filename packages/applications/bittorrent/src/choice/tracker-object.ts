@@ -57,6 +57,7 @@ const ALWAYS_STRICT =
   'remove "strict": a refusal always keeps a client out. To store a client without offering it peers, return []'
 const ALWAYS_DUAL_STACK =
   'remove "dualStack": objects always serve both IP versions. To keep them apart, have perClient, and return only peers of the version of client.ip'
+const SEES_IPV6 = `. The peers have both IP versions; to ignore IPv6, use peers.filter(({ ip }) => !ip.includes(':'))`
 
 /** What `perClient` may have. Objects may say that they are `strict` and `dualStack`, which all are. */
 interface Options {
@@ -132,15 +133,23 @@ function declarationsOf({ stored, handlers }: Stored, isDeploy: boolean): Omit<T
   }
 }
 
-/** Asks the object on behalf of a leecher and a seed. @throws BittorrentError SWARM_REFUSED */
+/**
+ * Asks the object for a leecher and a seed, and then again with an IPv6 peer in the swarm.
+ * @throws BittorrentError SWARM_REFUSED
+ */
 async function trySampleSwarm(object: ObjectChooser): Promise<void> {
-  const peers = [true, false].map((seed, at) => ({ ip: `192.0.2.${at + 2}`, port: 6881, seed, rttMs: 20 }))
-  for (const seed of [false, true]) {
-    const client = { ip: '192.0.2.1', port: 6881, seed, wanted: 50, protocol: 'udp', rttMs: 10 } as const
-    await object.choose(Buffer.alloc(HASH_BYTES), client, peers).catch((error: unknown) => {
-      if (!isRefusal(error)) throw error
-    })
+  const ask = async (ips: readonly string[], hint = '') => {
+    const peers = ips.map((ip, at) => ({ ip, port: 6881, seed: at === 0, rttMs: 20 }))
+    for (const seed of [false, true]) {
+      const client = { ip: '192.0.2.1', port: 6881, seed, wanted: 50, protocol: 'udp', rttMs: 10 } as const
+      await object.choose(Buffer.alloc(HASH_BYTES), client, peers).catch((error: unknown) => {
+        if (!(error instanceof BittorrentError)) throw error
+        if (!isRefusal(error)) throw mistake(error.message + hint)
+      })
+    }
   }
+  await ask(['192.0.2.2', '192.0.2.3'])
+  await ask(['192.0.2.2', '2001:db8::3'], SEES_IPV6)
 }
 
 export class ObjectChooser implements Chooser {

@@ -49,6 +49,7 @@ test('a mistake is named before the object serves anybody', async () => {
     [choosing('return client.seed ? misspelt : peers'), /misspelt/],
     [choosing('peers.sort()'), /return an array/],
     [choosing('return peers.map(({ ip }) => ip)'), /item 0 .* not a peer/],
+    [choosing('return peers.filter(({ ip }) => ip.split(".")[1].length)'), /both IP versions.*peers\.filter/],
     [choosing('for (;;);'), /instructions/],
     [choosing("await comet.get('other')"), /cannot call/],
     ['export default { onGet: ({ payload }) => payload.peers }', /perClient/]
