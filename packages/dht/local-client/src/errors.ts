@@ -30,11 +30,6 @@ export const LIBRARY_ERRORS = {
     means: 'the node of this data folder has left the ring',
     advice: 'Start it with `--rejoin`, or with an empty folder.'
   },
-  OPTION_UNKNOWN: {
-    means:
-      'an option does not exist, and asks for a protection. This release only warns, but [an earlier one](../operate/upgrading.md) fails',
-    advice: 'The message names the option to use.'
-  },
   CLUSTER_INVALID: {
     means:
       'the name of the cluster is empty, too long or not printable, or a secret is empty or not a string',

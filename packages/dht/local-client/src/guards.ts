@@ -47,7 +47,9 @@ export function refuseUnknown(owner: string, options: object, known: object): vo
   if (fault !== undefined) throw invalidRequest(fault)
 }
 
-/** Prints warnings about the code of a put. A remote client, which has an address, gets them in the response. */
+/**
+ * Prints warnings about the code of a put. A remote client, which has an address, gets them in the response.
+ */
 export function warnAuthor({ address }: PutOptions, warnings: readonly string[]): void {
   if (address === undefined) warn(warnings)
 }

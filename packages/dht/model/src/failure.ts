@@ -247,11 +247,6 @@ export const FAILURES = {
     means: 'a condition of the put or delete does not hold, and nothing was written; details: found',
     advice: 'Get the object again, and decide from its current state.'
   },
-  CONDITIONS_UNSUPPORTED: {
-    means:
-      'the node that coordinates the object runs a [version](../operate/upgrading.md) that lacks conditions, `set` and `deploy`, or cannot keep a lifetime, pin a delete or check an owner; nothing was written',
-    advice: 'Update that node.'
-  },
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:

@@ -89,7 +89,10 @@ function quoted(name: string): string {
   return JSON.stringify(name.slice(0, NAME_CHARACTERS))
 }
 
-/** The cap on distinct warnings, so that a program that generates code fills neither the console nor the memory. */
+/**
+ * The cap on distinct warnings, so that a program that generates code fills neither the console nor the
+ * memory.
+ */
 const MAX_WARNINGS = 100
 
 /** A function that prints each warning for the author of a program only once. */

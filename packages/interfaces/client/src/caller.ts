@@ -19,7 +19,10 @@ import { Watch, type Watched } from './watch.ts'
 const LONGEST_WAIT_MS = 600_000
 const WAIT_MARGIN_MS = 10_000
 
-/** A node that reports no cluster name is asked again after this many milliseconds, because it may just have started. */
+/**
+ * A node that reports no cluster name is asked again after this many milliseconds, because it may just have
+ * started.
+ */
 const UNNAMED_MS = 60_000
 
 export interface CallerInit {

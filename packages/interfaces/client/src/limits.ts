@@ -1,5 +1,6 @@
-// Refuses keys and values that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
-// all other requests. Nodes check the exact limits (packages/dht/model/src/limits.ts).
+// Refuses keys and values that no node accepts, before they are sent. A message that is far too large would
+// end the connection, and with it all other requests. Nodes check the exact limits
+// (packages/dht/model/src/limits.ts).
 import { warnOnce } from '@halley/model/spelling'
 import { HalleyError } from './errors.ts'
 

@@ -50,8 +50,8 @@ export const TIMEOUTS = {
 }
 
 /**
- * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks for
- * dates, maps and sets in their own JSON forms.
+ * The first subprotocol asks the node for long answers in pieces and for progress reports. The second asks
+ * for dates, maps and sets in their own JSON forms.
  */
 const PROTOCOLS = ['halley.pieces', 'halley.types']
 

@@ -26,7 +26,7 @@ const TABLE: Record<number, string[]> = {
     'STACK_EXCEEDED'
   ],
   429: ['BUSY', 'BUDGET_EXCEEDED'],
-  501: ['CONDITIONS_UNSUPPORTED'],
+  501: ['SIGN_IN_UNSUPPORTED'],
   503: [
     'WALL_CLOCK_EXCEEDED',
     'READ_QUORUM_UNMET',

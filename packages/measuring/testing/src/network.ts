@@ -370,7 +370,9 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   probationMs: true
 }
 
-/** With a wrong option, a test could pass without the faults or restrictions that its author has asked for. */
+/**
+ * With a wrong option, a test could pass without the faults or restrictions that its author has asked for.
+ */
 function checkOptions(options: TestNetworkOptions): void {
   const { placement = 'xor', webhooks = {}, servers = {} } = options
   const fault =

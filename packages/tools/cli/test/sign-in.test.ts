@@ -1,11 +1,9 @@
 // Users who sign in, or whom an operator acts as, on their way from the library, the client, HTTP and the command line to the handlers. There
 // are more nodes than copies, so some requests pass a node that is neither the coordinator nor a home.
 import assert from 'node:assert/strict'
-import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
@@ -220,15 +218,3 @@ for (const isOrdered of [false, true]) {
     assert.match((await halley('admin', 'get', key, '--claims', '{}')).err, /needs --user/)
   })
 }
-
-test('a command sends no JWT to a node that would ignore it', async () => {
-  const paths: unknown[] = []
-  await using older = createServer(({ url }, response) => {
-    paths.push(url)
-    response.end('{}')
-  })
-  await once(older.listen(0, '127.0.0.1'), 'listening')
-  const node = `http://127.0.0.1:${(older.address() as AddressInfo).port}`
-  assert.match((await captured('get', 'k', '--jwt', 'a.b.c', '--node', node)).err, /would ignore the JWT/)
-  assert.deepEqual(paths, ['/v1/hello'])
-})

@@ -26,7 +26,9 @@ interface Server extends Required<StepsOptions> {
   readonly url: string
 }
 
-/** The workflow engine (sandbox/src/guest/workflows/main.js). That of a stored run may lack `uninterrupted`. */
+/**
+ * The workflow engine (sandbox/src/guest/workflows/main.js). That of a stored run may lack `uninterrupted`.
+ */
 interface Engine {
   uninterrupted?<T>(key: string, task: () => Promise<T>): Promise<T>
 }

@@ -55,8 +55,8 @@ export interface LogState {
   /** The key of the last snapshot that has copied values. */
   copied?: string
   /**
-   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of a stored page
-   * that recognises a copy only by a longer id.
+   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of a stored
+   * page that recognises a copy only by a longer id.
    */
   hasShortIds?: true
   /** A snapshot that takes several ticks, and the value of `compacted` for which its positions hold. */

@@ -13,7 +13,10 @@ export function asksForSocket({ method, url, headers }: IncomingMessage): boolea
   )
 }
 
-/** Whether the server has accepted the request as an upgrade. Node.js sets this property, which its types lack. */
+/**
+ * Whether the server has accepted the request as an upgrade. Node.js sets this property, which its types
+ * lack.
+ */
 export function opensSocket(request: IncomingMessage): boolean {
   return 'upgrade' in request && request.upgrade === true
 }

@@ -122,8 +122,7 @@ export const STATUSES = {
   RECORD_INVALID: 500,
   MESSAGE_INVALID: 500,
   MEMBERSHIP_INVALID: 500,
-  // The node has no identity provider. The other two codes come only from releases before 0.4.0.
-  CONDITIONS_UNSUPPORTED: 501,
+  // The node has no identity provider, or cannot read indexes.
   SIGN_IN_UNSUPPORTED: 501,
   INDEX_UNSUPPORTED: 501,
   // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on

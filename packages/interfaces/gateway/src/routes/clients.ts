@@ -25,7 +25,10 @@ const SOCKET: RouteDescription = {
   statuses: { 101: 'the WebSocket is open', 400: 'the request does not ask for a WebSocket, as here' }
 }
 
-/** In a build, packages/tools/cli/bin/bundle.ts bundles the client, and replaces this URL with that of the bundle. */
+/**
+ * In a build, packages/tools/cli/bin/bundle.ts bundles the client, and replaces this URL with that of the
+ * bundle.
+ */
 const FILE = new URL('../../../client/src/index.ts', import.meta.url)
 
 const UNBUNDLED = 'the node runs from its sources, where the client is not one file'

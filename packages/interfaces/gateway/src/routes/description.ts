@@ -168,7 +168,7 @@ export const ERRORS_OF = {
     'RECORD_FULL',
     'STORAGE_EXCEEDED'
   ],
-  'a context or a condition': ['CONTEXT_INVALID', 'PRECONDITION_FAILED', 'CONDITIONS_UNSUPPORTED'],
+  'a context or a condition': ['CONTEXT_INVALID', 'PRECONDITION_FAILED'],
   'a handler': [
     'REFUSED',
     'HANDLER_THREW',

@@ -98,7 +98,6 @@ const IMPORT: RouteDescription = {
     'CONFLICT',
     'NOT_OWNER',
     'ROWS_FULL',
-    'CONDITIONS_UNSUPPORTED',
     'VALUE_INVALID',
     'VALUE_TOO_LARGE',
     'QUORUM_INVALID',

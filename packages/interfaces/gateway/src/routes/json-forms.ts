@@ -1,7 +1,6 @@
-// Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object": ["Set", [1, 2]]}, or plain text, objects and
-// arrays. Other programs, and the clients in some stored pages, expect plain JSON.
-// So a client gets them only if it asks: with a
-// header, or for a whole WebSocket with a subprotocol.
+// Chooses the JSON in which a client gets dates, maps and sets: typed forms such as {"$object": ["Set", [1,
+// 2]]}, or plain text, objects and arrays. Other programs, and the clients in some stored pages, expect plain
+// JSON. So a client gets them only if it asks: with a header, or for a whole WebSocket with a subprotocol.
 import {
   DECODER,
   decodeResult,

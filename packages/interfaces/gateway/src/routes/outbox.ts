@@ -88,7 +88,7 @@ const TRAFFIC: RouteDescription = {
   does: 'Counts the messages that have taken effect between classes. [`halley undo`](../build/deploying.md#messages) compares these counts.',
   right: 'operate',
   answer: { counts: 'by `SENDER/RECEIVER`, the names of two classes' },
-  errors: ['NO_MAJORITY', 'ORDERED_UNSUPPORTED']
+  errors: ['NO_MAJORITY']
 }
 
 const SENDS: RouteDescription = {

@@ -192,8 +192,8 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   /** Exports one object. There is no further page. */
   exportOne(key: string): Promise<ExportPage>
   /**
-   * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are read. A caller that stops early has to call `return`,
-   * as `for…of` does.
+   * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are read. A
+   * caller that stops early has to call `return`, as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
   /**
@@ -314,8 +314,8 @@ export interface OrderedObjects extends ObjectStore {
    */
   importSends(sends: readonly ExportedSend[], options?: Pick<ImportOptions, 'dryRun'>): Promise<void>
   /**
-   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where a restore finds them.
-   * `export` takes its own.
+   * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where
+   * a restore finds them. `export` takes its own.
    */
   cut(options: CutOptions): Promise<Cut>
   /**

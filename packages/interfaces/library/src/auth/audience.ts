@@ -3,8 +3,9 @@
 //
 //   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
 //
-// The id alone is not enough. Several clusters may have the stored id `none`, and a cluster that was started on the
-// backups of another has the same id as that one. A tag may be empty, because a name or a secret is rolled out node by node.
+// The id alone is not enough. Several clusters may have the stored id `none`, and a cluster that was started
+// on the backups of another has the same id as that one. A tag may be empty, because a name or a secret is
+// rolled out node by node.
 import { scryptSync } from 'node:crypto'
 import { sha256 } from '@halley/model'
 import type { StoredCluster } from '@halley/network'

@@ -1,5 +1,6 @@
 // Refuses mistakes in the options of createNode that no type checker has caught: unknown names, and values of
-// the wrong type. If `secret` were ignored, or the text "false" taken for true, the node would run unprotected.
+// the wrong type. If `secret` were ignored, or the text "false" taken for true, the node would run
+// unprotected.
 
 import { wallMs } from '@halley/clock'
 import { invalidRequest, refuseUnknown } from '@halley/local-client'

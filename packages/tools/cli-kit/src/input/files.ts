@@ -1,7 +1,7 @@
 // Reads the files that are given as arguments: text, and the code of objects.
 import { extname } from 'node:path'
 import { readObject, SourceError } from '@halley/aso'
-import { decodeText, getOrInsert, NOT_UTF8 } from '@halley/model'
+import { decodeText, NOT_UTF8 } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { bytesOf, invalidInput, isStream } from './streams.ts'
 
@@ -62,7 +62,7 @@ const piped = new Map<string, Promise<Uint8Array>>()
 async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {
   const tooLarge = () => invalidInput(file, `is too large; at most ${maxBytes} bytes are allowed`)
   const read = () => readAtMost(bytesOf(file), maxBytes, tooLarge)
-  return (await isStream(file)) ? getOrInsert(piped, file, read) : read()
+  return (await isStream(file)) ? piped.getOrInsertComputed(file, read) : read()
 }
 
 /** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */

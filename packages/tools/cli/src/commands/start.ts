@@ -335,7 +335,9 @@ function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknow
   ]
 }
 
-/** In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first. */
+/**
+ * In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of the first.
+ */
 function swallowedFlags(command: Command): string[] {
   return command.options.flatMap((flag) => {
     const values: unknown[] = [command.getOptionValue(flag.attributeName())].flat()

@@ -75,17 +75,13 @@ async function endsOf(
   try {
     const found = await stat(file)
     if (!found.isFile()) return undefined
-    const handle = await open(file)
+    await using handle = await open(file)
     const textAt = async (position: number): Promise<string> => {
       const { buffer, bytesRead } = await handle.read(Buffer.alloc(LINE_BYTES), { position })
       return buffer.toString('latin1', 0, bytesRead)
     }
-    try {
-      const [head, tail] = [await textAt(0), await textAt(Math.max(0, found.size - LINE_BYTES))]
-      return { head, tail, changedAt: found.mtimeMs, bytes: found.size }
-    } finally {
-      await handle.close()
-    }
+    const [head, tail] = [await textAt(0), await textAt(Math.max(0, found.size - LINE_BYTES))]
+    return { head, tail, changedAt: found.mtimeMs, bytes: found.size }
   } catch (error) {
     if (/^(ENOENT|EACCES|EPERM|ESTALE)$/.test(String((error as NodeJS.ErrnoException).code))) return undefined
     throw error
