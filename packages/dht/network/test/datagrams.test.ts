@@ -9,7 +9,7 @@ import { formatPeerVersion, ownPeerVersion } from '@halley/model'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
-import { keyOf } from '../src/cluster/secret.ts'
+import { datagramKeyOf, keyOf } from '../src/cluster/secret.ts'
 import { staticKeyOf, writeQuestion } from '../src/datagrams/noise.ts'
 import { decodeAnswers, encodeQuestion, MAX_PIECES, withHeader } from '../src/datagrams/packets.ts'
 import type { Host } from '../src/libp2p/host.ts'
@@ -129,7 +129,7 @@ describe('among real nodes', () => {
 
   test('a node answers only within its cluster, and with a secret only those who know one', async (t) => {
     const secrets = ['current', 'former']
-    const psks = [...secrets.map(keyOf), new Uint8Array(32), randomBytes(32)]
+    const psks = [...secrets.map(keyOf).map(datagramKeyOf), new Uint8Array(32), keyOf('current')]
     for (const [settings, expected] of [
       [{}, [false, false, true, false]],
       [{ secrets }, [true, true, false, false]],

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { portsInRing } from '../src/driver/cluster/ring.ts'
 import { AddressBook } from '../src/driver/disk/address-book.ts'
 import { createNode } from '../src/index.ts'
+import { portsInRing } from '../src/old-data/ring-ports.ts'
 
 const [A, B] = ['12D3KooWA', '12D3KooWB']
 const at = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`

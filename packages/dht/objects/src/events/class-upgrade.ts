@@ -17,9 +17,10 @@ import {
   type Sibling
 } from '@halley/model'
 import type { Invocation, Outcome } from '../invocation.ts'
+import { stateToUpgrade } from '../old-data/lost-progress.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
-import { stateToUpgrade, withEarlierProgress } from './migrations.ts'
+import { withEarlierProgress } from './migrations.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
 
 export interface Upgraded {

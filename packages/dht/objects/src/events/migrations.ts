@@ -2,15 +2,14 @@
 // field of the state (migration-progress.ts). A handler could replace that field, and stored code may drop it
 // at a rollback. So the node lets only the migrations' own batches change the field, and lets nothing remove
 // a migration from it.
-import { type EncodedValue, encodeValue, parseStub, type Sibling } from '@halley/model'
+import { type EncodedValue, encodeValue, parseStub } from '@halley/model'
 import { hasSideEffects, type Invocation, type Outcome } from '../invocation.ts'
 import { propertiesOf } from '../step.ts'
 import {
   MIGRATION_TIMER,
   MIGRATIONS_FIELD,
   type MigrationProgress,
-  migrationProgressOf,
-  migrationTimerOf
+  migrationProgressOf
 } from './migration-progress.ts'
 
 /** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
@@ -32,20 +31,6 @@ export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outc
   return withProgress(outcome, { ...before, ...migrationProgressOf(outcome.state) })
 }
 
-/**
- * The state to upgrade, with its progress restored if the stored state has lost it. An instance without the
- * migration timer has finished all migrations of its version. So it gets the progress of a new instance.
- * @param trial the outcome of that version's constructor
- */
-export function stateToUpgrade(
-  { state, timers }: Pick<Sibling, 'state' | 'timers'>,
-  trial: Outcome | undefined
-): EncodedValue {
-  const finished = trial?.ok ? migrationProgressOf(trial.state) : undefined
-  const isLost = finished && !migrationTimerOf(timers) && migrationProgressOf(state) === undefined
-  return isLost ? stateWithProgress(state, finished) : state
-}
-
 function withProgress(outcome: Outcome, progress: MigrationProgress | undefined): Outcome {
   if (!outcome.ok || isSame(migrationProgressOf(outcome.state), progress)) return outcome
   return { ...outcome, state: stateWithProgress(outcome.state, progress), stateChanged: true }
@@ -57,7 +42,10 @@ function isSame(a: MigrationProgress | undefined, b: MigrationProgress | undefin
   return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name])
 }
 
-function stateWithProgress(state: EncodedValue, progress: MigrationProgress | undefined): EncodedValue {
+export function stateWithProgress(
+  state: EncodedValue,
+  progress: MigrationProgress | undefined
+): EncodedValue {
   const properties = propertiesOf({ state })
   if (properties === undefined) return state
   const { [MIGRATIONS_FIELD]: _, ...fields } = properties

@@ -50,7 +50,7 @@ import {
   PROBATION_ENDED,
   watchNeighbours
 } from '../driver/cluster/overlay.ts'
-import { portsInRing, ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
+import { ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { epochOf, hasVersion, readUptime } from '../driver/disk/disk.ts'
 import { NewcomerNote } from '../driver/disk/newcomer.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
@@ -67,6 +67,7 @@ import type { Poster } from '../driver/webhooks/poster.ts'
 import { Copies } from '../health/copies.ts'
 import { handlerLog } from '../health/peer-faults.ts'
 import { OWN_VERSION } from '../health/versions.ts'
+import { portsInRing } from '../old-data/ring-ports.ts'
 import { JoiningTopics } from '../topics/joining.ts'
 import { contentRouter, refuseLostPuts, signingAs } from '../topics/libp2p.ts'
 import { classPartsOf } from './class-parts.ts'

@@ -52,12 +52,6 @@ export function ringStart(
   return { type: 'membership.started', start: { profile, seeds, rejoin, ...defined({ membership: stored }) } }
 }
 
-/** This node's former port, taken from its own address in the ring. A folder may have it nowhere else. */
-export function portsInRing(self: string, stored: Membership | undefined): number[] {
-  const addresses = stored?.members.find(({ id }) => id === self)?.addresses ?? []
-  return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))
-}
-
 const RING_PEER_WAIT_MS = 3_000
 const POLL_MS = 10
 
