@@ -18,17 +18,6 @@ export const OWN_LEVEL: number = 41
 
 const UNANNOUNCED: PeerVersion = { version: 'of an unknown version', forms: 0 }
 
-/** The protocol level that introduced a feature. */
-export const LEVELS = {
-  ordered: 14,
-  fields: 36,
-  release05: 37,
-  release06: 38,
-  release07: 39,
-  release08: 40,
-  release09: 41
-} as const
-
 export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_LEVEL }
 }
@@ -44,7 +33,7 @@ export function formatPeerVersion({ version, forms }: PeerVersion): string {
   return `halley/${version} forms/${forms}`
 }
 
-/** Reads what `formatPeerVersion` wrote. Any other text has the level 0. */
+/** Reads what `formatPeerVersion` wrote. Any other text is below every level. */
 export function parsePeerVersion(text: string): PeerVersion {
   const [, version, forms] = /^halley\/([\w.+-]{1,64}) forms\/(\d{1,9})$/.exec(text) ?? []
   return version === undefined ? UNANNOUNCED : { version, forms: Number(forms) }

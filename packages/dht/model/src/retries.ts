@@ -24,8 +24,6 @@ const CAUSES = {
   fault: 'later',
   credentials: 'no',
   space: 'no',
-  /** The node is too old for the request. */
-  version: 'no',
   bug: 'no'
 } as const
 
