@@ -32,7 +32,6 @@ const BY_CAUSE: Readonly<Record<Cause, Recovery>> = {
   budget: 'later',
   fault: 'later',
   space: 'later',
-  version: 'later',
   bug: 'later',
   credentials: 'consent'
 }
