@@ -7,9 +7,9 @@
 //   has a toJSON, or only accessors                              loses                loses
 //   has some private fields, or methods                                               loses
 //
-// A loss is a warning, because programs rely on the conversion. It fails the event only in a workflow, and for
-// the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so it
-// runs none of the object's code.
+// A loss is a warning, because programs rely on the conversion. It fails the event only in a workflow, and
+// for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so
+// it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
 import { isPair, URL_STEPS } from '../web/operations.ts'
 import { serialiseCollections } from './collections.ts'

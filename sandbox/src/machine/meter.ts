@@ -12,7 +12,8 @@
 // and the meter alike, and a refund raises `#steps` and the meter alike. `#loading` is the part of all steps that went into input and refunds.
 //
 // An event of a workflow processes a slice of its journal, and `beginEntry` gives each entry fresh limits (`#room`). A turn is the stretch of the workflow's
-// function that one entry sets off. In code with marks (../old-data/marked-limits.ts), a long turn may pause and continue in the next event.
+// function that one entry sets off. In code with marks (../old-data/marked-limits.ts), a long turn may pause
+// and continue in the next event.
 import { steadyMs } from '@halley/clock'
 import {
   CACHES,

@@ -2,8 +2,8 @@
 // journal. A replay must look the same as the first run, so the stacks of errors leave out the frames of Halley's own code.
 //
 // Under revision 2 of the rules, a turn may be too long for one event (../old-data/marked-limits.ts). It then
-// pauses between two jobs. The other jobs stay queued in the kept heap, and the next event continues with them,
-// so the function notices nothing.
+// pauses between two jobs. The other jobs stay queued in the kept heap, and the next event continues with
+// them, so the function notices nothing.
 import { hash } from 'node:crypto'
 import { RULES } from '@halley/model'
 import { SourceMap } from '../source-map.ts'

@@ -74,8 +74,8 @@ export function drawProgram(prng: Prng): Program {
     }
   }
   /**
-   * Only one branch receives, and none has timers or cleans up without an error, because the order of events at
-   * the same time is not specified.
+   * Only one branch receives, and none has timers or cleans up without an error, because the order of events
+   * at the same time is not specified.
    */
   const block = (depth: number, place: 'alone' | 'first' | 'other'): Block =>
     some(3, (): Statement => {

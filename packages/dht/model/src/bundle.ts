@@ -73,7 +73,10 @@ export function hasReads(code: string): boolean {
 /** Begins a line that Halley adds to an object's log. The text says what has happened, and gives advice after its last semicolon. */
 export const WARNING_PREFIX = 'halley warning: '
 
-/** The comments at the end of a bundle that hold the bundler's warnings, so that every way to deploy can report them. */
+/**
+ * The comments at the end of a bundle that hold the bundler's warnings, so that every way to deploy can
+ * report them.
+ */
 export function warningLines(warnings: readonly string[]): string {
   const lines = warnings.map((message) => `// ${WARNING_PREFIX}${message.replace(/\s+/g, ' ')}\n`)
   return [...new Set(lines)].sort().join('')

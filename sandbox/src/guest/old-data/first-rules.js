@@ -1,7 +1,8 @@
-// Races and cancellation for the runs of workflows that follow the rules of release 0.3.0 (../workflows/policy.js). Their stored journals depend on the order and number
-// of promise jobs here.
+// Races and cancellation for the runs of workflows that follow the rules of release 0.3.0
+// (../workflows/policy.js). Their stored journals depend on the order and number of promise jobs here.
 //
-//   Turns    a generator of tasks. After each task, the function runs until it waits again (../workflows/inputs.js)
+//   Turns    a generator of tasks. After each task, the function runs until it waits again
+//            (../workflows/inputs.js)
 //   waiters  how many await a sleep or a `receive`. With 0 it has lost a race, and is no longer "attended"
 //   told     of a function that has got the error RUN_CANCELLED. It may then begin calls and requests again, to clean up, but no waits
 /** @import { Cancel } from '../workflows/formats.js' */

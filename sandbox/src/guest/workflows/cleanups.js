@@ -1,5 +1,6 @@
-// `comet.cleanup`, which runs a task that continues when the run is cancelled (declared-rules.js). This file decides when
-// a cleanup begins, which code belongs to it, and when it is over. A turn runs the function until it waits again (inputs.js).
+// `comet.cleanup`, which runs a task that continues when the run is cancelled (declared-rules.js). This file
+// decides when a cleanup begins, which code belongs to it, and when it is over. A turn runs the function
+// until it waits again (inputs.js).
 //
 //   deferred ──► running ──► leftovers ──► over
 //

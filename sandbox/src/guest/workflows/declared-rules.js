@@ -1,5 +1,6 @@
-// Races and cancellation of workflows, where the author declares cleanup (docs/internals/ordered.md#races-and-cancellation).
-// policy.js says when the engine calls each hook of `declaredPolicy`.
+// Races and cancellation of workflows, where the author declares cleanup
+// (docs/internals/ordered.md#races-and-cancellation). policy.js says when the engine calls each hook of
+// `declaredPolicy`.
 //
 // A cancellation has two phases, so that cleanup knows all that has been done, and cannot overtake it:
 //

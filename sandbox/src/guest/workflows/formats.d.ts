@@ -9,7 +9,10 @@ export interface Run {
   state: 'running' | 'waiting' | 'completed' | 'failed' | 'cancelled'
   /** Who has started the run. */
   caller: Starter
-  /** If that was another run: the index of the start entry of its journal at the time. Absent under revision 1. */
+  /**
+   * If that was another run: the index of the start entry of its journal at the time.
+   * Absent under revision 1.
+   */
   callerRound?: number
   /** The version of the code. The node writes it (packages/dht/objects/src/events/runs.ts). */
   version?: number

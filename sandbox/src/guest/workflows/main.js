@@ -3,7 +3,7 @@
 //
 //   the instance    main.js → methods.js → run.js, resume.js → replay.js, dispatch.js, journal.js   what is stored: formats.d.ts
 //   the function    inputs.js → steps.js, timers.js, waits.js ← calls.js, comet.js             what is in the heap: execution.js
-//   cancellation    declared-rules.js and cleanups.js, or ../old-data for stored code   what they share: policy.js
+//   cancellation    declared-rules.js and cleanups.js, or ../old-data        what they share: policy.js
 //
 // An entry is one input in the run's journal. The heap is the interpreter's memory, with the suspended function; the node caches it between events.
 // `rules` is the run's revision of the rules, from 1. It chooses the policy: the code for races and cancellation.

@@ -78,8 +78,8 @@ const wake = (run, time) => {
 const dueOf = ({ due, graceUntil }) => (due === undefined ? NEVER : Math.max(due, graceUntil ?? 0))
 
 /**
- * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2 do not wait
- * for the cleanup's own steps.
+ * When a second cancellation takes effect that came early, as in a double click. Revisions 1 and 2 do not
+ * wait for the cleanup's own steps.
  * @param {Run} run
  */
 const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>

@@ -81,7 +81,10 @@ const STYLES = {
 test('the books of a payment balance, in each style and at whichever step it is cancelled', (t) =>
   cancelAtEveryStep(t, STYLES, { compile: under(RULES.standards) }))
 
-/** Starts a run for each piece of code, cancels them after a second, and returns what each has logged, and its `cleanupError`. */
+/**
+ * Starts a run for each piece of code, cancels them after a second, and returns what each has logged, and its
+ * `cleanupError`.
+ */
 async function linesAfterCancel(t: TestContext, pieces: Record<string, string>) {
   const functions = Object.entries(pieces).map(([name, body]) => `async ${name}() { ${body} }`)
   const more = 'const delay = (ms) => new Promise((resolve) => setTimeout(resolve, ms))'

@@ -6,6 +6,7 @@ import { RULES, sha256 } from '@halley/model'
 import { readRecording } from '../../../../../test/released/journals/plays.ts'
 import type { StreamsRecording } from '../../../../../test/released/journals/record-streams.ts'
 import { classCode } from '../../../../../test/support/class-code.ts'
+import { Sources } from '../../../../ordered/classes/src/classes/sources.ts'
 import { createTestNetwork, type TestNode } from '../../src/index.ts'
 import { oldBundle } from './old-workflows.ts'
 
@@ -72,6 +73,14 @@ test('a deploy over older rules needs the line once, and a rollback never', asyn
   await assert.rejects(deploy(IMPLIED), UNCONFIRMED)
   await node.classes.rollback('flow', 3)
   assert.equal(await rulesOfNew('forward'), RULES.declaredCleanup)
+})
+
+test('a version whose code is lost counts as one with older rules', async (t) => {
+  const { deploy } = await start(t)
+  await deploy(IMPLIED)
+  t.mock.method(Sources.prototype, 'getIfKept', async () => undefined)
+  await assert.rejects(deploy(await classCode(UNDECLARED)), UNCONFIRMED)
+  await deploy(CONFIRMED)
 })
 
 test('a rollback to older rules that overtakes a deploy makes it fail', async (t) => {

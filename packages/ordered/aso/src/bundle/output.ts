@@ -1,6 +1,6 @@
-// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited send,
-// a read that is not awaited, `comet` that is passed on, and `import.meta`. Code that the bundler has dropped
-// as unused does not count.
+// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited
+// send, a read that is not awaited, `comet` that is passed on, and `import.meta`. Code that the bundler has
+// dropped as unused does not count.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'

@@ -1,7 +1,8 @@
 // Reads `static indexes = indexes({ … })`, and refuses what the source shows to be wrong: in the declaration, and in the calls of `query`
 // and `count`. The definitions go into the bundle as plain data, because no code runs to keep an index (ordered/class-model/src/indexes).
 //
-// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary field.
+// Only the `indexes` of 'halley-dht/object' has this meaning. Any other `static indexes` is an ordinary
+// field.
 //
 // In `{ key: ['score'], where: 'isPublic', with: ['name'] }`, entries are sorted by `key`, and also carry the fields in `with`. `where` selects the
 // instances: by a field that is truthy, or by values, as in `{ state: 'open' }`. A `chain` is the author's class, followed by its base classes.

@@ -3,7 +3,7 @@
 import type { Module } from '../bundle/module.ts'
 import { withoutTypes } from '../syntax/tree.ts'
 
-/** The name of today's rules. Every bundle gives it to the engine, which then resumes no run of other rules. */
+/** The name of today's rules. Every bundle tells it to the engine, which then resumes no run of others. */
 export const RULES_NAME = '0.5'
 
 /** Whether the file has `export const rules = '0.5'`. @throws SourceError if that has another value */

@@ -68,8 +68,6 @@ export interface Classes extends IndexReader, RoomCommands {
    * version lacks the index for that, which the next deploy adds.
    */
   countFailedCleanups(name: string): Promise<number | undefined>
-  /** Whether leaders keep answers by session. The gateway then lets clients number their calls. */
-  hasSessions?(): boolean
   /**
    * Calls a method. `node.object` is the typed form.
    * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the method throws, with `details.method`

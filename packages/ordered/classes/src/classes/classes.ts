@@ -148,7 +148,6 @@ export class NodeClasses {
       runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
       countFailedCleanups: async (name) => countFailedCleanups(this.api, await this.#workflow(name)),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
-      hasSessions: () => true,
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
       fetch: httpCalls(this.catalog, call),

@@ -23,7 +23,7 @@ export interface ClassRecord
   readonly migrating?: Migrating & { readonly rollout: string }
   /** Until a rollout to all instances has ended: the version that becomes `stable` again if it is paused. */
   readonly former?: number
-  /** The code that ran before the last deploy, for the rollback of its release. A stored record may lack it. */
+  /** The code before the last deploy, for the rollback of its release. A stored record may lack it. */
   readonly previous?: Running
   /** Counts how often the sweep of this version was begun again (arrivals.ts). */
   readonly round?: number

@@ -81,7 +81,7 @@ export class Sources {
     return typeof found === 'string' ? caughtUp(found) : found.then(caughtUp)
   }
 
-  /** The code that runs an upgrade. A stored bundle gets the current logic, if it stays within CLASS_BYTES. */
+  /** The code that runs an upgrade. A stored bundle gets the current logic, if that fits CLASS_BYTES. */
   #forUpgrade(hash: string, source: string): string {
     return this.#upgrading.getOrInsertComputed(hash, () => {
       const current = withCurrentUpgrade(source)

@@ -1,7 +1,7 @@
 // Keeps a deploy from changing the rules of a workflow unnoticed (dht/model/src/rules.ts).
 //
-// A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally` block after
-// a cancellation. Today's rules run them only inside `comet.cleanup`, so the same source would skip its
+// A stored version may have the rules of 0.3 or 0.4, which run the steps in a `catch` or `finally` block
+// after a cancellation. Today's rules run them only inside `comet.cleanup`, so the same source would skip its
 // refunds. The author confirms the move with `export const rules = '0.5'`. A rollback needs no confirmation.
 
 import { HalleyError } from '@halley/local-client'
@@ -40,7 +40,7 @@ export async function checkRules(
     const has = former === undefined ? 'has lost its code, and may have' : 'has'
     throw new HalleyError(
       'CODE_INVALID',
-      `version ${version.version} of the workflow ${name} ${has} older rules, under which a cancelled run still takes the steps in its catch and finally blocks. The new code takes them only inside comet.cleanup, so it could skip a refund. Wrap each step that undoes earlier work in comet.cleanup(() => …), and confirm that by adding ${CONFIRMATION} to the file. Once all new runs get that version, the line may go`
+      `version ${version.version} of the workflow ${name} ${has} older rules, under which a cancelled run still takes the steps in its catch and finally blocks. The new code takes them only inside comet.cleanup, so it could skip a refund. Wrap each step that undoes earlier work in comet.cleanup(() => …), and confirm that by adding ${CONFIRMATION} to the file. Once that is deployed in full, the line may go`
     )
   }
 }

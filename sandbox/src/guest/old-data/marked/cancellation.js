@@ -9,7 +9,8 @@
 //   wait     a sleep or a `receive`. Only those of cleanup have `step.wait`, which says whether they may continue (cleanup.js)
 //   request  a step of `fetch`. Only these have `abort`, and `ownKey` is the Idempotency-Key that the code has set
 //   series   requests with one such key, which count as one call in flight (../../workflows/steps.js)
-//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again (../../workflows/inputs.js)
+//   Turns    a generator of tasks. Each runs in a turn: the function continues until it waits again
+//            (../../workflows/inputs.js)
 /** @import { Frame } from './frames.js' */
 /** @import { Turns } from '../../workflows/inputs.js' */
 /** @import { PendingStep } from '../../workflows/steps.js' */
