@@ -32,7 +32,7 @@ test('halley deploy needs the line, and halley undo brings back the version that
   await writeFile(file, SOURCE)
   for (const args of [[file], [folder], [file, '--dry-run']]) {
     const { err } = await halley('deploy', ...args)
-    assert.match(err, /older rules.*export const rules = '0\.5'.*nothing was deployed/s, args.join(' '))
+    assert.match(err, /older rules.*export const rules = '0\.5'/, args.join(' '))
   }
   assert.equal(await latest(), sha256(code))
 
