@@ -264,7 +264,7 @@ test('runs are started, followed and operated', async (t) => {
         await sale('list', ...flags),
         /1 cancelled \(1 cleanup-failed\)\n.*\n +7 .*cleanup: METHOD_THREW$/
       )
-    assert.match(await sale('show', '7'), /at sale.js:3:.*thrown at bank.js:2:.*halley run resume sale 7/s)
+    assert.match(await sale('show', '7'), /at sale.js:2:.*thrown at bank.js:2:.*halley run resume sale 7/s)
     const metrics = await fetch(`${gateway.url}/metrics`, { headers: { authorization: 'Bearer operator' } })
     // The other one is the forced cancellation above.
     assert.match(await metrics.text(), /^halley_run_cleanups_failed_total\S* 2$/m)
