@@ -70,7 +70,6 @@ const CLASSES = {
 
 // By default a run is kept for 30 days, so their number would still be rising at the end of the month.
 const WORKFLOW = `${IMPORTS}
-export const rules = '0.5'
 export const retention = '2d'
 export default async function delivery(account: string) {
   await comet.object('account', account).read()

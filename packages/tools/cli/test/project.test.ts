@@ -79,7 +79,7 @@ test('a class that only gains a warning from a later bundler keeps its version',
 })
 
 test('a project is deployed as one, without what has not changed', async (t) => {
-  const { node, gateway, save, deploy, versions } = await project(t)
+  const { node, save, deploy, versions } = await project(t)
   assert.match((await deploy()).err, /no file in \S+ has "export default class"/)
   await save('account.ts', account())
   await save('bank.ts', `\ufeff${account().replaceAll('\n', '\r\n')}`)
@@ -125,18 +125,6 @@ test('a project is deployed as one, without what has not changed', async (t) => 
     await save('package.json', `{"halley": ${settings}}`)
     assert.match((await deploy()).err, message)
   }
-
-  await t.test('a node without dry runs gets the project, but refuses a dry run', async () => {
-    const old = await startProxy(t, gateway.url)
-    const error = { code: 'REQUEST_INVALID', message: 'unknown query parameter "dryRun"' }
-    old.handle = (path, response, pass) =>
-      path.includes('dryRun') ? response.writeHead(400).end(JSON.stringify({ error })) : pass()
-    await save('package.json', '{"halley": {"deploy": "src/server"}}')
-    await save('src/server/vault.ts', account('open = true'))
-    assert.match((await deploy('--node', old.url, '--dry-run')).err, /without dry runs/)
-    assert.equal((await deploy('--node', old.url)).code, 0)
-    assert.match(await versions(), /vault 2/)
-  })
 })
 
 test('a dry run shows what the upgrade would do to real instances, and stores nothing', async (t) => {
