@@ -1,6 +1,6 @@
-// `npm run fuzz:tables`: damages data files, and gives them to all users of the reader of tables: churn traces,
-// matrices of round trips, and `halley call --each`. Each has to return valid values, or an error that names
-// the file. A seed repeats a run exactly.
+// `npm run fuzz:tables`: damages data files, and gives them to all users of the reader of tables: churn
+// traces, matrices of round trips, and `halley call --each`. Each has to return valid values, or an error
+// that names the file. A seed repeats a run exactly.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -56,7 +56,7 @@ export class ExperimentError extends Error {
 }
 
 /** What the top level of a file can have besides fields. */
-export const SECTIONS = [
+const SECTIONS = [
   'title',
   'source',
   'about',

@@ -1,5 +1,5 @@
-// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet): they may lack a
-// header, have comments and be separated by spaces, and their numbers are times with a unit.
+// What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet): they may lack
+// a header, have comments and be separated by spaces, and their numbers are times with a unit.
 import { readFileSync } from 'node:fs'
 import { decodeText, NOT_UTF8 } from '@halley/model'
 import { readTime } from '../experiment/quantities.ts'
@@ -151,7 +151,7 @@ export interface Named {
   readonly unitMs?: number | undefined
 }
 
-/** The columns that have one of these names, whatever their letter case and punctuation. A unit may follow. */
+/** The columns with one of these names, whatever their letter case and punctuation. A unit may follow. */
 export function columnsNamed(header: Cells, names: readonly string[]): Named[] {
   const letters = (name: string) => name.toLowerCase().replace(/[^\p{L}\d]/gu, '')
   return header.map(letters).flatMap((cell, at) => {

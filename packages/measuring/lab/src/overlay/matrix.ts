@@ -138,7 +138,7 @@ function asMatrix(table: DataTable): Measured | undefined {
   // Pairs may be square by chance, as `1,2,40` `1,3,90` `2,3,70` are.
   const isLikeMatrix = () => hasZeroDiagonal || everyPair((from, to) => cellAt(from, to) === cellAt(to, from))
   if (width === 3 && !hasBothNames && !(isSquare && isLikeMatrix())) return undefined
-  if (!isSquare || (start.isHeader && !hasBothNames && !isTime(cellAt(0, 0)))) {
+  if (!isSquare) {
     const lacking = start.isHeader ? above.find((name) => !beside.includes(name)) : undefined
     const hint =
       lacking !== undefined && beside.some((name) => rowOf.has(name)) ? `, and none for '${lacking}'` : ''

@@ -192,7 +192,7 @@ class RowChecker {
     return new TableError(this.#nextLine, why)
   }
 
-  /** Files that were joined repeat the header. In a single column, another letter case is more likely a value. */
+  /** Joined files repeat the header. In a single column, another letter case is more likely a value. */
   #repeatsHeader({ line, cells }: Row): boolean {
     const { cells: header, line: headerLine } = this.#start
     if (this.#width === 1) return cells[0] === header[0]

@@ -39,7 +39,7 @@ export function numberColumn(separator: string, mark?: DecimalMark): Column<stri
   return columnOf(mark, {
     notations: { point: 'a decimal point', comma: 'a decimal comma' },
     parse: plainNumber,
-    // Spreadsheets write semicolons where the comma is the decimal mark, so there 1.250 may be over a thousand.
+    // Spreadsheets write semicolons where the comma is the decimal mark, so there 1.250 may be 1250.
     usual: (cell) => (cell.includes('.') && separator !== ';' ? 'point' : undefined),
     invalid: 'is no number such as 1234.5; format the column as plain numbers, without signs such as % or $',
     ambiguous: 'may have decimals or a thousands separator; remove the separator, or add a 0 to the decimals'

@@ -5,8 +5,8 @@
 const NOT_TEXT = 'ERR_ENCODING_INVALID_ENCODED_DATA'
 
 /**
- * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line end, so it
- * is empty if the text ends with one.
+ * The lines of a text in UTF-8, without their line ends. The last one is what follows the last line end,
+ * so it is empty if the text ends with one.
  * @throws an error for which `isNotText` holds
  */
 export async function* linesOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<string> {

@@ -1,4 +1,4 @@
-// Turns the rows of a CSV file into records, by the names in its header and the types that the user has given.
+// Turns the rows of a CSV file into records, by the names in its header and the types of its columns.
 //
 // A cell is text unless its column has a type. Guessing would turn the postcode 01234 into a number.
 import {
@@ -108,7 +108,7 @@ function firstLineOf(head: string, warn: Warn): Start {
 
 /**
  * The names of the record's fields. If the header's letter case is not that of the command, the named columns
- * get the command's spelling, and the others that of JavaScript: NAME and UnitPrice become name and unitPrice.
+ * get the command's spelling, and the others JavaScript's: NAME and UnitPrice become name and unitPrice.
  */
 function namesOf({ line, cells }: Row, named: readonly string[], warn: Warn): readonly string[] {
   const header = cells.map((cell) => cell.trim())

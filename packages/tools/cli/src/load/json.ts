@@ -2,7 +2,7 @@
 // object are found here, so that an array need not fit into memory. The object itself is then parsed like any JSON.
 import { atLine, type FileRecord, jsonAt } from './record.ts'
 
-/** More than the arguments of a call may take. Without it, a missing brace would draw the file into memory. */
+/** More than a call's arguments may take. Without it, a missing brace would draw the file into memory. */
 const RECORD_CHARACTERS = 1_000_000
 
 /** @throws CliError FILE_INVALID */
