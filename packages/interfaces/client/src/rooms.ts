@@ -143,8 +143,6 @@ class Joins implements RoomTransport {
   readonly #gateways: readonly Gateway[]
   readonly #target: Target
   readonly #startMs = steadyMs()
-  /** The nodes of a version without rooms, since the last join. */
-  readonly #outdated = new Set<number>()
   #at: number
   /** For each node that has asked for a pause: when that ends. */
   readonly #busyUntil = new Map<number, number>()
@@ -169,13 +167,8 @@ class Joins implements RoomTransport {
         this.#sent = { jwt, identity: identityOf(jwt) }
       },
       hear: (update) => {
-        if (update.type === 'joined') {
-          this.#outdated.clear()
-          this.#admitted = this.#sent
-        }
-        if (update.type !== 'left' || update.error?.code !== 'ROOMS_ABSENT') return hear(update)
-        const hasOthers = this.#outdated.add(this.#at).size < this.#gateways.length
-        hear(hasOthers ? { type: 'left', reason: 'lost' } : update)
+        if (update.type === 'joined') this.#admitted = this.#sent
+        hear(update)
       }
     })
   }
