@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openLmdbStorage } from '@halley/storage'
-import { until } from '../../../../test/support/wait.ts'
-import { RELEASED_FOLDERS, unpackReleased } from '../../../dht/storage/test/released.ts'
-import { withFolder } from '../../../dht/storage/test/words.ts'
-import { listKeys } from '../src/api/keys.ts'
-import { read } from '../src/driver/disk/disk.ts'
-import type { ExportedVersion } from '../src/index.ts'
-import { readCopies } from '../src/internal.ts'
-import { clusters } from './memory-cluster.ts'
+import { until } from '../../../../../test/support/wait.ts'
+import { RELEASED_FOLDERS, unpackReleased } from '../../../../dht/storage/test/released.ts'
+import { withFolder } from '../../../../dht/storage/test/words.ts'
+import { listKeys } from '../../src/api/keys.ts'
+import { read } from '../../src/driver/disk/disk.ts'
+import type { ExportedVersion } from '../../src/index.ts'
+import { readCopies } from '../../src/internal.ts'
+import { clusters } from '../memory-cluster.ts'
 
 for (const name of RELEASED_FOLDERS)
   test(`the objects of ${name} are as they were written`, () =>
