@@ -1,8 +1,8 @@
 // Users who sign in, or whom an operator acts as, on their way from the library, the client, HTTP and the command line to the handlers. There
 // are more nodes than copies, so some requests pass a node that is neither the coordinator nor a home.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
