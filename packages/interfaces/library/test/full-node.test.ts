@@ -49,7 +49,7 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     await client.put('new', { code: CODE })
   })
 
-/** Adds bytes to a copy's index entry, as release 0.8.0 did for its history. */
+/** Adds bytes to a copy's index entry, as a stored entry may have for the copy's history. */
 async function overcount({ storage }: Member, key: Key, extra: number): Promise<void> {
   const name = indexKey(QUORUM.n, key)
   const entry = readIndexEntry(name, storage.read('index', name)!)!

@@ -95,12 +95,7 @@ export class Tree {
     const { client } = this.#parts
     const put = (code?: { code: string }) =>
       unlessFails('PIN_MISMATCH', client.put(key, { ...code, value: entry, pin: BUCKET_PIN }))
-    let result = await put(mayBeAbsent ? { code: BUCKET_CODE } : undefined)
-    if (result === undefined) {
-      // The bucket is absent. A put with `ifAbsent` would wait for homes that are down.
-      await client.put(key, { code: BUCKET_CODE, value: entry })
-      result = await put()
-    }
+    const result = (mayBeAbsent ? undefined : await put()) ?? (await put({ code: BUCKET_CODE }))
     if (result?.value === 'untimely')
       throw new Untimely(
         'REFUSED',

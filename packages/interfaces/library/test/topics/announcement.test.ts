@@ -45,9 +45,8 @@ test('a new topic takes one put, and a renewal leaves the code out', async () =>
   ])
 })
 
-test('a coordinator of 0.6.0 creates the bucket too, and a renewal replaces one that was lost', async () => {
+test('a renewal replaces a bucket that was lost', async () => {
   const world = new World()
-  world.isOld = true
   await (await world.peer('ann')).announce('chat')
   assert.deepEqual(await world.found(), ['ann'])
   world.buckets.clear()

@@ -36,8 +36,6 @@ export function fail(code: string): never {
 export class World {
   now = 1_900_000_000_000
   latencyMs = 0
-  /** Whether a put with a pin creates no bucket, as at a coordinator of 0.6.0. */
-  isOld = false
   /** These may throw or wait, before and after a request takes effect. */
   before = (_: Request): unknown => undefined
   after = (_: Request): unknown => undefined
@@ -130,11 +128,10 @@ export class World {
     return result
   }
 
-  #put({ key, value, code, pin }: Request): object {
+  #put({ key, value, code }: Request): object {
     if (!this.buckets.has(key)) {
-      if (code === undefined || (pin !== undefined && this.isOld)) fail('PIN_MISMATCH')
+      if (code === undefined) fail('PIN_MISMATCH')
       this.buckets.set(key, { entries: [], spillsUntil: 0 })
-      if (pin === undefined) return {}
     }
     let answer: unknown
     const comet = {

@@ -101,10 +101,6 @@ export function answerKey(serial: Serial): string {
   return `${OUTBOX_KEYS.content}${serial}a`
 }
 
-export function isAnswerKey(key: string): boolean {
-  return key === answerKey(key.slice(1, 1 + SERIAL_DIGITS))
-}
-
 export interface Answer extends Extensible {
   /** The HTTP status of a webhook's response. */
   readonly status?: number | undefined

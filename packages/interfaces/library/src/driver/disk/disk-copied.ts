@@ -39,7 +39,7 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
 }
 
 /** The changes that replace the `local` of a copy, while no node runs. */
-export function localChanges(storage: Storage, key: Uint8Array, value: Uint8Array): Change[] {
+function localChanges(storage: Storage, key: Uint8Array, value: Uint8Array): Change[] {
   return [{ space: 'local', key, value }, ...updatedIndexEntry(storage, key, value)]
 }
 

@@ -216,7 +216,7 @@ export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, FULL_UPTIME
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
 
-export function writeCopy(record: ObjectRecord, { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>): Uint8Array {
+function writeCopy(record: ObjectRecord, { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>): Uint8Array {
   const body = encodeRecord(record)
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length)
   bytes[0] = n
