@@ -7,7 +7,7 @@ const LIBRARY = 'packages/interfaces/library/src/'
 const ENTRIES = [`${LIBRARY}index.ts`, `${LIBRARY}internal.ts`]
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
-const LEVELS = [['auth'], ['driver', 'health'], ['backup', 'topics'], ['api'], ['start']]
+const LEVELS = [['auth'], ['driver', 'health', 'old-data'], ['backup', 'topics'], ['api'], ['start']]
 
 /** These belong to the public API, and import nothing that is higher than their users. */
 const SHARED = ['api/keys.ts', 'start/options.ts']
