@@ -39,7 +39,7 @@ export async function checkOut(name: string, folder: string, signal?: AbortSigna
   await run(process.execPath, ['build.js', '--sources'], options)
 }
 
-/** The folder of one of a checkout's own packages, such as `halley`. Releases keep them in different places. */
+/** The folder of a checkout's own package, such as `halley`. Releases keep them in different places. */
 export function packageIn(checkout: string, name: string): string {
   return realpathSync(join(checkout, 'node_modules', name))
 }
@@ -51,7 +51,7 @@ export const launcherIn = (checkout: string): string =>
 export const importFrom = <Module>(checkout: string, path: string): Promise<Module> =>
   import(pathToFileURL(join(checkout, path)).href)
 
-/** Links the release to this checkout's packages, which is far cheaper than `npm ci`. False if any differs. */
+/** Links the release to this checkout's packages, which is cheaper than `npm ci`. False if any differs. */
 function linkPackages(folder: string): boolean {
   const own = packagesOf(ROOT)
   const wanted = [...packagesOf(folder)]

@@ -98,7 +98,7 @@ interface Planner {
 /** An object has room for the timers of this many steps, even if none of them has run yet. */
 const STEPS_PER_PLANNER = 12
 
-/** Objects whose code, state and timers keep changing, so that each release continues the other's versions. */
+/** Objects whose code, state and timers keep changing, so each release continues the other's versions. */
 const planners: Worker = async (clients, name, pace) => {
   for (let step = 1; !pace.isOver; step++) {
     const key = `planner-${name}-${Math.ceil(step / STEPS_PER_PLANNER)}`

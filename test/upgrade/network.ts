@@ -131,7 +131,8 @@ export class Network {
     const id = crypto.randomUUID()
     return eventually(async () => {
       const answer = await this.ask(at === 'any' ? this.#turn++ % NAMES.length : at, method, path, body, id)
-      if (answer.error === undefined) return answer
+      // The status of a cancelled run has that run's error.
+      if (answer.error === undefined || answer.state === 'cancelled') return answer
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
     })
   }

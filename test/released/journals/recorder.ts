@@ -1,4 +1,4 @@
-// What record.ts and record-streams.ts share: their arguments, the release's modules, and the file they write.
+// What record.ts and record-streams.ts share: their arguments, the release's modules, and the saving.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
