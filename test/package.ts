@@ -235,9 +235,10 @@ function checkCompileCache(home: string): void {
   assert.equal(cacheOf('node', 'start.js'), 'none')
   rmSync(cache)
 
-  writeFileSync(join(home, 'killed.js'), `${start}; process.kill(process.pid, 'SIGKILL')`)
-  assert.equal(spawnSync('node', ['killed.js'], { cwd: home, env: ENVIRONMENT }).signal, 'SIGKILL')
-  assert.ok(globSync('*/*', { cwd: cache }).length > 300, 'a killed program has saved the modules of libp2p')
+  const count = `console.log(process.getBuiltinModule('node:fs').readdirSync(getCompileCacheDir()).length)`
+  writeFileSync(join(home, 'count.js'), `${start}; ${count}; await node.stop()`)
+  const [, saved] = run(home, 'node', 'count.js').split('\n')
+  assert.ok(Number(saved) > 300, `only ${saved} modules are saved while the node runs`)
 
   rmSync(cache, { recursive: true })
   run(home, 'node', join(INSTALLED, 'dist/halley.js'), '--help')
