@@ -32,8 +32,8 @@ function relativeImport({ path, home, isTest }: Source, specifier: string): Reas
   const target = resolve(path, specifier)
   if (!target.startsWith(`${home.folder}/`)) {
     if (isTest && isSharedByTests(home, target)) return undefined
-    // Benchmarks also measure parts that packages do not export.
-    if (home.folder === 'benchmarks') return undefined
+    // Benchmarks measure, and the bundlers pack, parts that packages do not export.
+    if (home.folder === 'benchmarks' || path.startsWith(`${home.folder}/bin/`)) return undefined
     return { found: `'${specifier}' leaves ${home.folder}`, instead: 'import the other package by its name' }
   }
   if (!isTest && (target.startsWith(`${home.folder}/test/`) || target.endsWith('.test.ts'))) {
@@ -76,7 +76,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // A node loads it when it first joins a topic.
   ['@halley/network/channels', 'packages/dht/network/src/libp2p/channels.ts'],
   ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],
-  // The library exports these, and loads libp2p only for a node.
+  // These load no libp2p.
   ['@halley/network/machine', 'packages/dht/network/src/machine.ts'],
   ['@halley/network/pongs', 'packages/dht/network/src/pongs.ts'],
   ['@halley/network/udp', 'packages/dht/network/src/udp.ts'],
@@ -93,7 +93,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['halley/copy-checksums', 'packages/interfaces/library/src/api/copy-checksums.ts'],
   // Only the gateway needs it. Programs have `copy`.
   ['halley/copy-stream', 'packages/interfaces/library/src/backup/copy-stream.ts'],
-  // What only Halley's own packages need (promises.ts).
+  // What only Halley's own packages need.
   ['halley/internal', 'packages/interfaces/library/src/internal.ts'],
   // Not in the index, because that is the public interface, which every new question to a leader would change.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],

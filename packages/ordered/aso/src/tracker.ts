@@ -28,9 +28,9 @@ export type TrackerPolicy<Own extends object = object> = Own &
       | {
           /** The most peers of each IP version that `onGet` gets, from 0 to 1,000. Default: 1,000. */
           readonly sample?: number
-          /** @deprecated Has no effect: a refusal always keeps a client out of the swarm. */
+          /** Needless: a refusal always keeps a client out of the swarm. */
           readonly strict?: true
-          /** @deprecated Has no effect: `onGet` always gets the peers of both IP versions. */
+          /** Needless: `onGet` always gets the peers of both IP versions. */
           readonly dualStack?: true
         }
     /** Decides what the client is told. */

@@ -62,7 +62,7 @@ function restores(node: Node | undefined, name: string | undefined): boolean {
 }
 
 /** The name that JavaScript gives to an anonymous function in this place. */
-export function impliedName(parent: Node | undefined): string | undefined {
+function impliedName(parent: Node | undefined): string | undefined {
   switch (parent?.type) {
     case 'VariableDeclarator':
       return parent.id.type === 'Identifier' ? parent.id.name : undefined

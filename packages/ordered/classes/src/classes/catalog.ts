@@ -273,7 +273,7 @@ export function usable(name: string, record: ClassRecord | undefined, all: Recor
 }
 
 /** A node's own copy of the catalog, from its disk. Without one, the revision is 0. */
-export function cachedCatalog(cached: (name: string) => string | undefined) {
+function cachedCatalog(cached: (name: string) => string | undefined) {
   const { revision = 0, records } = JSON.parse(cached(CACHE_KEY) ?? '{}')
   return { revision: revision as number, records: recordsOf(records) }
 }

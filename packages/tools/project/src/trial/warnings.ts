@@ -46,7 +46,7 @@ export function withNodeWarnings(
 }
 
 /** Loads the code with the highest limits, so that it fails only if every node would refuse it. */
-export async function load(code: string) {
+async function load(code: string) {
   const trial = { event: 'load', deployed: true } as const
   const { outcome } = await withSandbox((sandbox) =>
     runEvent(sandbox, code, 'object.aso.js', trial, HIGHEST_OBJECT_LIMITS)
