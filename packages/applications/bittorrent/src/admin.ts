@@ -6,7 +6,6 @@ import { hash, randomBytes } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { parseDuration } from '@halley/model'
 import { HalleyError } from 'halley'
-import { combinesVersions } from './choice/both-versions.ts'
 import { checkTrackerCode } from './choice/tracker-object.ts'
 import { BittorrentError, invalid } from './errors.ts'
 import type { Feed, FeedPage } from './feed/feed.ts'
@@ -121,7 +120,7 @@ export class TrackerAdmin {
     const { policy, now } = this.#parts
     const checked = await checkTrackerCode(code, now, true)
     // Gateways of the previous release need these two fields to treat the object as this one does.
-    const dualStack = !checked.keepsPeers || (await combinesVersions(checked, now()))
+    const dualStack = !(checked.keepsPeers && checked.perClient)
     const object = { ...checked, strict: true, dualStack }
     await policy.set({ object })
     return this.#deployed()

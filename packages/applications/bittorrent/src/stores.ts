@@ -9,7 +9,6 @@ import { steadyMs } from '@halley/clock'
 import { LruMap, TRACKER_PREFIX } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import { PEERS_PER_ADDRESS } from './address-limit.ts'
-import { combinesVersions } from './choice/both-versions.ts'
 import { chosenSwarms } from './choice/chooser.ts'
 import { guardedDht } from './choice/guarded-dht.ts'
 import { ObjectChooser, type TrackerCode } from './choice/tracker-object.ts'
@@ -54,7 +53,6 @@ interface Arrangement {
   readonly joined: Swarms
   readonly keepers: readonly SwarmKeeper[]
   readonly chooser?: ObjectChooser
-  readonly combines?: Promise<boolean>
 }
 
 /** Peers of the DHT's objects whose round-trip times are remembered: about 150 bytes each. */
@@ -111,9 +109,9 @@ export class Stores {
   }
 
   #retire(): void {
-    const { keepers = [], chooser, combines } = this.#arrangement ?? {}
+    const { keepers = [], chooser } = this.#arrangement ?? {}
     const settled = [...keepers, chooser].map((part) => part?.settle())
-    this.#retiring = Promise.all([this.#retiring, combines, ...settled]).catch(this.#parts.counts.fault)
+    this.#retiring = Promise.all([this.#retiring, ...settled]).catch(this.#parts.counts.fault)
   }
 
   #arrange(object: TrackerCode | undefined): Arrangement {
@@ -163,7 +161,7 @@ export class Stores {
   }
 
   #inObjects(object: TrackerCode): Arrangement {
-    const { node, given, counts, load, now } = this.#parts
+    const { node, given, counts, load } = this.#parts
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
       // REFUSED is the object's own decision.
@@ -175,13 +173,9 @@ export class Stores {
     const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })
-    const combines = combinesVersions(object, now(), this.#reporter('assumes one IP version')).catch(
-      (error) => {
-        counts.fault(error)
-        return false
-      }
-    )
-    return { trackers: new ObjectSwarms(joined, combines), dht, joined, keepers: [dht, joined], combines }
+    // An object with `perClient` would otherwise run several times for one client.
+    const trackers = new ObjectSwarms(joined, !object.perClient)
+    return { trackers, dht, joined, keepers: [dht, joined] }
   }
 
   #reporter(verb: string): (line: string) => void {

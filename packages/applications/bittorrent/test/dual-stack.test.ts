@@ -211,24 +211,15 @@ test('a gateway', async (t) => {
     }
   )
 
-  await t.test('offers nothing of the other version from an object that assumes IPv4', async () => {
-    const keeping = (addresses: string) => `export default { all: [],
+  await t.test("serves a client's own version if the other version's object answers wrongly", async () => {
+    await admin.deploy(`export default { all: [],
       onPut() { this.onUpdate(this) },
       onUpdate({ news }) { for (let at = 0; at < news.peers.length; at += 16) this.all.push(...news.peers.slice(at, at + 6)) },
-      onGet() { return { seeds: new Uint8Array(), leechers: new Uint8Array(${addresses}) } } }`
-    // With three peers of IPv6, both objects return a multiple of 18 bytes.
-    for (const [addresses, expected] of [
-      ['this.all', [2, 0]],
-      ['[1, 2, 3].flatMap((host) => [192, 0, 2, host, 0, 1])', [3, 0]]
-    ] as const) {
-      await admin.deploy(keeping(addresses))
-      const hash = await swarmOf(2, 3)
-      await eventually(async () =>
-        assert.equal(split(await announce(hash, v4(99), 0, as(99)))[0], expected[0])
-      )
-      assert.deepEqual(split(await announce(hash, v4(99), 0, as(99))), expected)
-      assert.match(gateway.notices.splice(0).join(), /assumes one IP version.*this\.bytes/)
-    }
+      onGet() { return { seeds: new Uint8Array(), leechers: new Uint8Array(this.all) } } }`)
+    const hash = await swarmOf(2, 1)
+    await eventually(async () => assert.deepEqual(split(await announce(hash, v4(99), 0, as(99))), [2, 0]))
+    await eventually(async () => assert.match(gateway.notices.join(), /tracker object failed/))
+    gateway.notices.splice(0)
   })
 
   await t.test('varies its intervals by up to a tenth, but only if the operator says so', async (t) => {

@@ -48,8 +48,7 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
   assert.match(metrics, /^halley_bittorrent_swarms 1$/m)
   node.child.kill('SIGTERM')
   assert.deepEqual(await node.ended, { code: 0, signal: null })
-  const warnings = node.err.match(/"level":"(?:warn|error)".*/g) ?? []
-  assert.match(warnings.join('\n'), /^.*assumes one IP version.*$/, 'the object knows only IPv4')
+  assert.doesNotMatch(node.err, /"level":"(?:warn|error)"/)
 })
 
 const skip = process.platform === 'darwin' && 'this machine has only 127.0.0.1'

@@ -34,12 +34,7 @@ export type TrackerCode = {
 }
 
 /** Enough to sort the candidates many times, and about 50 ms for an endless loop. */
-export const LIMITS = {
-  ...MAXIMAL_LIMITS,
-  instructions: 5_000_000,
-  steps: 50_000_000,
-  memoryBytes: 8_000_000
-}
+const LIMITS = { ...MAXIMAL_LIMITS, instructions: 5_000_000, steps: 50_000_000, memoryBytes: 8_000_000 }
 /** The encoded states of all swarms. Those that were used least recently begin again. */
 const STATES_BYTES = 16 * 1_024 * 1_024
 /** What a state takes besides its content. */

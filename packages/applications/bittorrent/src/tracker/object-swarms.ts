@@ -19,12 +19,12 @@ export type CountedSwarms = Swarms & Pick<SwarmKeeper, 'counts' | 'scrape'>
 
 export class ObjectSwarms implements TrackerSwarms {
   readonly #swarms: CountedSwarms
-  readonly #combines: boolean | Promise<boolean>
+  readonly #combines: boolean
   /** Objects have no peer ids. These are the ids of the peers that announced themselves here, by swarm and address. */
   readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
 
-  /** @param combines whether an answer may have the peers of both IP versions (../choice/both-versions.ts) */
-  constructor(swarms: CountedSwarms, combines: boolean | Promise<boolean> = true) {
+  /** @param combines whether an answer may have the peers of both IP versions */
+  constructor(swarms: CountedSwarms, combines = true) {
     this.#swarms = swarms
     this.#combines = combines
   }
@@ -53,7 +53,7 @@ export class ObjectSwarms implements TrackerSwarms {
 
   /** Each IP version has an object of its own. */
   async placesForOther(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<number> {
-    if (want.max === 0 || !(await this.#combines)) return 0
+    if (want.max === 0 || !this.#combines) return 0
     const supplyOf = async (query: PeerQuery): Promise<Supply> => {
       const peers = await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)
       return { peers: peers.length, hasSeed: peers.some(({ seed }) => seed) }
