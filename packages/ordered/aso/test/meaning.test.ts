@@ -85,11 +85,7 @@ it('decorators are of the kind that tsconfig.json names', async (t) => {
     export default class Desk { @note run(${parameter}) { return [Desk.name, ...seen] } }`
   await check(t, { 'a.ts': text('') }, ['Desk', 'method'])
   const tsconfig = settings({ experimentalDecorators: true, emitDecoratorMetadata: true })
-  await check(
-    t,
-    { 'a.ts': text('@note a?: 1'), 'tsconfig.json': tsconfig },
-    ['Desk', 'number', 'object']
-  )
+  await check(t, { 'a.ts': text('@note a?: 1'), 'tsconfig.json': tsconfig }, ['Desk', 'number', 'object'])
   const inJavaScript = {
     'a.js':
       'let seen\nconst note = (_, name) => { seen = name }\nexport default class { @note run() { return seen } }',

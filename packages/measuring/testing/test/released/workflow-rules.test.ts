@@ -2,11 +2,11 @@
 // that has begun changes its rules.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { Sources } from '@halley/classes'
 import { RULES, sha256 } from '@halley/model'
 import { readRecording } from '../../../../../test/released/journals/plays.ts'
 import type { StreamsRecording } from '../../../../../test/released/journals/record-streams.ts'
 import { classCode } from '../../../../../test/support/class-code.ts'
-import { Sources } from '@halley/classes'
 import { createTestNetwork, type TestNode } from '../../src/index.ts'
 import { oldBundle } from './old-workflows.ts'
 
