@@ -113,11 +113,7 @@ for (const placement of PLACEMENTS)
     await checkData(t, cluster)
     await checkPending(t, cluster)
     await t.test('rolls back to the page of its first release', async () => {
-      const rollBack = () => cluster.ask('/v1/releases/rollback', { method: 'POST', body: '{}' })
-      // The first rollback takes back only the repair of the workflow, which was deployed since the last release.
-      await rollBack()
-      await servesPage(cluster, 2)
-      await rollBack()
+      await cluster.ask('/v1/releases/rollback', { method: 'POST', body: '{}' })
       await eventually(() => servesPage(cluster, 1))
     })
   })

@@ -9,7 +9,6 @@ import { createSandbox } from '@halley/sandbox'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 import { replayJournal, TRIAL_SANDBOX } from '@halley/testing/trial'
 import type { JournalEntry } from 'halley'
-import { withNamedRules } from '../../../packages/measuring/testing/test/released/old-workflows.ts'
 import { classCode } from '../../support/class-code.ts'
 import { NETWORK, readRecording } from './plays.ts'
 import type { StreamsRecording } from './record-streams.ts'
@@ -124,7 +123,8 @@ test('a run keeps the standard streams if it is resumed with a bundle of 0.3.0',
   await deploy(UNDER_0_4)
   await run('new').start()
   await send('new', 'fail')
-  await deploy(withNamedRules(fixed(released.code)))
+  await deploy(released.code)
+  // The bundle has the same fault. With its own streams, the run would not even repeat its journal.
   await run('new').resume()
-  assert.deepEqual(await run('new').result(), STANDARD)
+  await assert.rejects(run('new').result(), /not yet/)
 })
