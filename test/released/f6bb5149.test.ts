@@ -194,7 +194,9 @@ async function checkBundles(t: TestContext): Promise<void> {
   t.after(network.close)
   const node = network.nodes[0]!
   for (const file of readdirSync(compiled).filter((file) => file.endsWith('.js')))
-    await node.classes.deploy(basename(file, '.js'), { code: withNamedRules(readFileSync(join(compiled, file), 'utf8')) })
+    await node.classes.deploy(basename(file, '.js'), {
+      code: withNamedRules(readFileSync(join(compiled, file), 'utf8'))
+    })
 
   assert.deepEqual(await node.object('dice', 'one').show!(), [])
   const run = node.workflow('signup', 'ann')

@@ -1,4 +1,4 @@
-// Data folders as released versions left them. `released/` has a folder for each commit, with the files of these:
+// Data folders as released versions left them. Each commit has a folder here, with the files of these:
 //
 //   closed        objects of all kinds, from a node that was stopped
 //   killed        the same, from a node that was killed
@@ -14,7 +14,7 @@ export const RELEASED_FOLDERS = ['2a835b8', 'e101958'].flatMap((commit) => [
 
 export function unpackReleased(name: string, folder: string): void {
   for (const file of ['mdb', 'log']) {
-    const packed = join(import.meta.dirname, `released/${name}.${file}.gz`)
+    const packed = join(import.meta.dirname, `${name}.${file}.gz`)
     if (existsSync(packed)) writeFileSync(join(folder, `halley.${file}`), gunzipSync(readFileSync(packed)))
   }
 }

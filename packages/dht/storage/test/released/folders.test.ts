@@ -1,9 +1,9 @@
 // The data folders of released versions can be opened, whether the node was stopped or killed.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { openLmdbStorage } from '../src/open.ts'
-import { RELEASED_FOLDERS, unpackReleased } from './released.ts'
-import { bytes, put, text, withFolder } from './words.ts'
+import { openLmdbStorage } from '../../src/open.ts'
+import { bytes, put, text, withFolder } from '../words.ts'
+import { RELEASED_FOLDERS, unpackReleased } from './folders.ts'
 
 for (const name of RELEASED_FOLDERS)
   it(`the data folder ${name} can be opened`, () =>
