@@ -30,8 +30,8 @@ export default async function visit() {
 
 const WORKFLOWS = {
   // The previous release compiles a file that names no rules for those of 0.4, which infer the cleanup.
-  inferred: visit('', 'till.add()'),
-  declared: visit("export const rules = '0.5'", 'comet.cleanup(() => till.add())')
+  inferred: visit('', 'till.add(null, new Date(3))'),
+  declared: visit("export const rules = '0.5'", 'comet.cleanup(() => till.add(null, new Date(3)))')
 }
 
 const NAMES = Object.keys(WORKFLOWS)
