@@ -21,10 +21,10 @@ export class Libraries implements AsyncDisposable {
   readonly #network: Network
   readonly #version: string
   readonly #client: Client
-  readonly #visitor: HalleyNode
+  readonly #visitor: HalleyNode | undefined
   readonly #keys: string[] = []
 
-  private constructor(network: Network, version: string, client: Client, visitor: HalleyNode) {
+  private constructor(network: Network, version: string, client: Client, visitor?: HalleyNode) {
     this.#network = network
     this.#version = version
     this.#client = client
@@ -34,12 +34,16 @@ export class Libraries implements AsyncDisposable {
   static async connect(network: Network, version: string, checkout: string): Promise<Libraries> {
     const { createClient } = await importFrom<typeof import('@halley/client')>(checkout, 'dist/client.js')
     const { createNode } = await importFrom<typeof import('halley')>(checkout, 'dist/index.js')
-    const visitor = await createNode({ bootstrap: network.addresses, visitor: true, workers: 0, log() {} })
+    // A ring has no visiting nodes.
+    const visitor =
+      network.placement === 'ring'
+        ? undefined
+        : await createNode({ bootstrap: network.addresses, visitor: true, workers: 0, log() {} })
     return new Libraries(network, version, createClient({ nodes: network.urls }), visitor)
   }
 
   async use(): Promise<void> {
-    const libraries = [this.#client, this.#visitor] as unknown as Library[]
+    const libraries = [this.#client, this.#visitor].filter(Boolean) as unknown as Library[]
     for (const library of libraries) await this.#write(library)
     for (const library of libraries)
       for (const key of this.#keys.slice(-2 * libraries.length))
@@ -60,6 +64,6 @@ export class Libraries implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#client.close()
-    await this.#visitor.stop()
+    await this.#visitor?.stop()
   }
 }

@@ -36,13 +36,13 @@ export class Network {
   /** Things that no node should do: exit with a failure, or log a fault. */
   readonly faults: string[] = []
   readonly #processes: Processes
-  readonly #placement: string
+  readonly placement: string
   readonly #places = new Map<string, Place>()
   #turn = 0
 
   private constructor(processes: Processes, placement: string) {
     this.#processes = processes
-    this.#placement = placement
+    this.placement = placement
   }
 
   static async start(processes: Processes, placement: string, launcher: string): Promise<Network> {
@@ -149,9 +149,9 @@ export class Network {
     const place = this.#place(name)
     place.said = ''
     const starting = this.#processes.start(
-      `${this.#placement}-${name}`,
+      `${this.placement}-${name}`,
       this.addresses,
-      ['--placement', this.#placement],
+      ['--placement', this.placement],
       {
         listen: place.listen,
         http: place.http,
