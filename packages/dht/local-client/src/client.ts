@@ -106,7 +106,7 @@ export interface Asked {
    * @param onWaiting called when the object has taken the request, and the wait for its reply begins
    */
   request(
-    request: GetRequest | Exclude<ClientRequest, GetRequest>,
+    request: ClientRequest,
     caller: Caller,
     waitMs?: number,
     name?: RequestName,
