@@ -45,3 +45,23 @@ test('halley deploy needs the line, and halley undo brings back the version that
   assert.equal((await halley('deploy', file)).code, 0)
   assert.notEqual(await latest(), sha256(code))
 })
+
+test('halley deploy sends a node of 0.9.0 only a workflow that has the line', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1 })
+  const status = node.status.bind(node)
+  t.mock.method(node, 'status', () => ({ ...status(), programs: { ...status().programs, version: '0.9.0' } }))
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const folder = temporaryFolder(t)
+  const file = join(folder, 'streams.ts')
+  const deploy = (path: string) =>
+    captured('deploy', path, '--node', gateway.url, '--saves', join(folder, 'saves'))
+
+  await writeFile(file, SOURCE)
+  for (const path of [file, folder])
+    assert.match((await deploy(path)).err, /runs Halley 0\.9\.0.*export const rules = '0\.5'/)
+  assert.deepEqual(await node.classes.list(), [])
+
+  await writeFile(file, `export const rules = '0.5'\n${SOURCE}`)
+  assert.equal((await deploy(file)).code, 0)
+})

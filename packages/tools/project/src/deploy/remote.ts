@@ -2,6 +2,7 @@
 
 import { ask, type ClassList, classPath, getJson, type Target, withQuery } from '@halley/cli-kit'
 import type { ClassView, TriedUpgrade } from 'halley'
+import { checkNodeGuardsRules } from '../old-data/workflow-rules.ts'
 import type { Cluster } from './deploy.ts'
 
 /** The timeout for a dry run of upgrades. It is long, because one upgrade may take as long as its limits allow. */
@@ -11,6 +12,7 @@ export function remoteClasses(target: Target): Cluster {
   return {
     list: async () => (await getJson<ClassList>(target, '/v1/classes')).classes,
     deploy: async (name, { code, ...query }) => {
+      await checkNodeGuardsRules(target, code)
       const path = withQuery(classPath(name), query)
       return (await ask<ClassView>(target, { method: 'PUT', path, body: { code } })).body
     },
