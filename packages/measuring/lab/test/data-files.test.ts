@@ -108,3 +108,9 @@ test('the report of both simulators has one line for each file, whatever the num
     ])
   }
 })
+
+test('a trace: the line names the columns that were ignored', (t) => {
+  const read = told(t, (path, log) => readTrace(path, log.warn, log.read))
+  const { line } = read(['status,node,start,end,censored', 'open,a,0,60,false'])
+  assert.match(line, /the columns 2, 3 and 4, ignoring 'status'$/)
+})

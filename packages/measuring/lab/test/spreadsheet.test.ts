@@ -92,6 +92,8 @@ it('keeps one decimal mark in a column', () => {
   assert.deepEqual(numbers(';', '7', '4,5', '1.250', '1,250'), ['7', '4.5', '1250', '1.250'])
   assert.deepEqual(numbers('\t', '1.250', '1,250'), ['1.250', '1250'])
   assert.throws(() => numbers('\t', '1.250', '4,5'), /a decimal comma, but its column has a decimal point/)
+  assert.throws(() => numbers('\t', '4,5', '1.250'), /a decimal point, but its column has a decimal comma/)
+  assert.deepEqual(numbers('\t', '4,5', '1.250,5', '1.250.000'), ['4.5', '1250.5', '1250000'])
   assert.throws(() => numbers(';', '1.250'), { isAmbiguous: true })
   assert.throws(() => numbers(',', '1,250'), { isAmbiguous: true })
 })

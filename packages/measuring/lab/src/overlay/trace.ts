@@ -84,7 +84,8 @@ export function readTrace(path: string, warn?: DataLog['warn'], read?: DataLog['
     const sessions = Array.from(byNode.values(), (own) =>
       merged(own).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
     )
-    read?.({ of: 'churn', text: summaryOf(sessions, periods.length - lasting.length, columns) })
+    const summary = summaryOf(sessions, periods.length - lasting.length, columns)
+    read?.({ of: 'churn', text: summary + ignoredIn(table, columns) })
     for (const doubt of doubtsOf(periods, byNode, columns)) warn?.(`In the trace ${path}, ${doubt}`)
     return sessions
   })
@@ -214,6 +215,13 @@ function summaryOf(
   const open = endless > 0 ? `, ${endless.toLocaleString('en-US')} without an end` : ''
   const source = `read from the columns ${node.at + 1}, ${start.at + 1} and ${end.at + 1}`
   return `${counted(all.length, 'session')} of ${counted(sessions.length, 'node')} in ${showDuration(endMs)}${open}${skipped}; ${source}`
+}
+
+/** Names the columns of the header that were not read, since one may have been meant to count. */
+function ignoredIn({ start: header }: DataTable, { isDuration: _, ...columns }: Columns): string {
+  const used = new Set(Object.values(columns).map((column) => column?.at))
+  const ignored = header.isHeader ? header.cells.filter((name, at) => name !== '' && !used.has(at)) : []
+  return ignored.length === 0 ? '' : `, ignoring ${ignored.map((name) => `'${name}'`).join(', ')}`
 }
 
 /** What may be a mistake in the file. @param byNode the periods that have a length */

@@ -90,10 +90,12 @@ function columnOf<T, Notation extends string>(
       if (!learn(cell)) known = usual?.(cell)
       if (known === undefined) throw new CellError(ambiguous, true)
     }
-    const value = parse(cell, known)
-    if (value !== undefined) return value
     const rival = known === one ? other : one
-    if (parse(cell, rival) === undefined) return refuse(invalid)
+    const value = parse(cell, known)
+    // A convention counts like a proof, so that the order of the rows does not decide.
+    const isUsuallyRival = named === undefined && usual?.(cell) === rival
+    if (value !== undefined && !isUsuallyRival) return value
+    if (parse(cell, rival) === undefined) return value ?? refuse(invalid)
     return refuse(`has ${notations[rival]}, but its column has ${notations[known]}; use one notation`)
   }
   return { learn, read }
