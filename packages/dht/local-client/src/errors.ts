@@ -123,7 +123,8 @@ export const LIBRARY_ERRORS = {
     advice: 'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.'
   },
   REPLAY_DIFFERS: {
-    means: 'the code does not begin the steps that the journal of the run has; nothing was sent',
+    means:
+      'the code does not begin the steps that the journal of the run has, or the run has begun under [other rules](../../CHANGELOG.md#moving-a-workflow); nothing was sent',
     advice:
       'Deploy code that repeats those steps and resume the run, or cancel it. The steps, including those of a `finally` block, need the same order, arguments, URLs and bodies. Headers and unfinished sleeps may change. A refused `resume()` changes nothing.'
   },

@@ -22,13 +22,14 @@ const READY: RouteDescription = {
 }
 
 const HELLO: RouteDescription = {
-  does: 'Tells a client what it has to know before it signs or retries a request. A node without this route ignores `Idempotency-Key`.',
+  does: 'Tells a client what it has to know before it signs or retries a request.',
   right: 'read',
   isForVisitors: true,
   answer: {
     audience:
       'the claim `aud` for the proofs of [users](../build/client.md#users); absent while the cluster has no id',
-    readsJwt: 'always `true`. The command of the previous release sends no JWT without it'
+    // The command of the previous release sends no JWT without it.
+    readsJwt: 'always `true`'
   }
 }
 
