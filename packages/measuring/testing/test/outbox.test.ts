@@ -233,7 +233,7 @@ test('messages and answers change rows, and a refused message does not', async (
 })
 
 test('what cannot be sent fails the event, with the reason', async () => {
-  await using world = await start(shop())
+  await using world = await start({ webhooks: shop().webhooks })
   const hook = (options: unknown, to = 'shop') => ['hook', to, options] as const
   const cases = [
     [hook({}, 'bank'), 'DESTINATION_UNKNOWN', /no destination bank for the class peer/],
