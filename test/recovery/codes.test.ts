@@ -99,8 +99,7 @@ test('every code', { concurrency: true }, async (t) => {
           for await (const { value } of client.object('game', `ok,${failing(code)}`).one!.watch())
             if (value === 'recovered') return
         }
-        // To the client, an unknown route means a node that has yet to be updated.
-        if (['now', 'later', 'login'].includes(recovery) || code === 'ROUTE_UNKNOWN') await watch()
+        if (['now', 'later', 'login'].includes(recovery)) await watch()
         else await assert.rejects(watch(), { code })
       })
     }),
