@@ -27,6 +27,7 @@ export interface Network {
    * Frames to one peer arrive in the order in which they were sent, and never twice. Only those of more than 65,000 bytes may be overtaken.
    * Frames may be lost when a connection breaks. `onUndeliverable` reports those that were not sent, or were sent along with a handshake that
    * failed. Any other frame in flight is not reported, and that is why requests have deadlines. A frame to `self` arrives through `onFrame`.
+   * An empty frame is a receipt (peers/slow-lines.ts), which the peer does not pass on.
    *
    * @param rest the end of the frame, if it is in memory of its own. Frames to several peers can share it.
    * @returns false if too many bytes wait for the peer already. The frame is not sent then, and not reported.

@@ -73,17 +73,15 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
       clear()
     })
 
-    it('delivers empty frames and frames as large as the limit, unharmed', async () => {
+    it('delivers frames as large as the limit, unharmed', async () => {
       const large = new Uint8Array(1 << 20).map((_, index) => index % 251)
-      a.send(b.self, new Uint8Array(0))
       a.send(b.self, large)
       a.send(b.self, bytes('after'))
-      await atB.until('three frames', () => atB.frames.length === 3)
-      const [empty, ...others] = atB.frames.map(({ frame }) => Buffer.from(frame))
-      assert.equal(empty?.length, 0)
+      await atB.until('two frames', () => atB.frames.length === 2)
+      const frames = atB.frames.map(({ frame }) => Buffer.from(frame))
       // The small one may overtake the large one.
-      others.sort((one, other) => one.length - other.length)
-      assert.deepEqual(others, [Buffer.from('after'), Buffer.from(large)])
+      frames.sort((one, other) => one.length - other.length)
+      assert.deepEqual(frames, [Buffer.from('after'), Buffer.from(large)])
       clear()
     })
 
