@@ -1,18 +1,12 @@
 // Chooses the test files that are likely to catch a fault in a source file soon. Hundreds depend on most sources, which no sample could run.
-import { jobsOfTier } from '../runner/tiers.ts'
 import type { Graph } from './graph.ts'
 
 /** So many files are chosen even if they have nothing in common with the source. */
 const AT_LEAST = 3
 
-/** A test of the long tier counts as this many imports further away. */
-const SLOWER = 2
-
-const quick = new Set(jobsOfTier('quick').flatMap(({ files = [] }) => files))
-
 /**
  * Returns the tests that depend on the source, and that are in its package, share a word of its path, or have changed with it. The more of
- * that holds, and the more direct and the cheaper a test is, the earlier it comes.
+ * that holds, and the more direct a test is, the earlier it comes.
  */
 export function nearestTests(
   source: string,
@@ -31,7 +25,7 @@ export function nearestTests(
       return {
         test,
         likeness,
-        distance: Math.min(edges.get(test)!, 4) + (quick.has(test) ? 0 : SLOWER) - 3 * likeness
+        distance: Math.min(edges.get(test)!, 4) - 3 * likeness
       }
     })
     .sort((a, b) => a.distance - b.distance)

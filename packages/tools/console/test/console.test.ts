@@ -773,7 +773,16 @@ test('the console looks stale while its node hangs, and recovers', {
     copies: { short: [], unknown: 0 },
     beforeStop: [],
     warnings: [],
-    failing: ['no room']
+    problems: [
+      {
+        kind: 'disk-full',
+        level: 'error',
+        nodes: [],
+        message: 'no room',
+        remedy: 'Add some.',
+        effects: ['failing']
+      }
+    ]
   }
   proxy.handle = (path, response, pass) =>
     path === '/v1/health' ? response.end(JSON.stringify(reported)) : pass()
