@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { it } from 'node:test'
 import * as fc from 'fast-check'
 import { findHeader, readRows, SEPARATORS, type Start, streamRows } from '../src/spreadsheet/table.ts'
-import { CellError, dateColumn, numberColumn } from '../src/spreadsheet/values.ts'
+import { CellError, dateColumn, hasShortYear, numberColumn } from '../src/spreadsheet/values.ts'
 
 const headerOf = (text: string) => findHeader(text, (cells) => cells.includes('id')) as Start
 const rowsOf = (text: string) => readRows(text, headerOf(text), () => false)
@@ -31,6 +31,21 @@ it('reads back any table below any titles, whole or in any chunks, and knows the
     assert.deepEqual(await Array.fromAsync(streamed), wanted)
   })
   await fc.assert(property, { seed: 1, numRuns: 300 })
+})
+
+it('reads quotes and spaces as people type them, also in a title', () => {
+  const rows = rowsOf('"An open quote\nid,size\n a , 5" disk\n "b" , "c" ')
+  assert.deepEqual(
+    rows.map(({ cells }) => cells),
+    [
+      ['a', '5" disk'],
+      ['b', 'c']
+    ]
+  )
+})
+
+it('knows a year of two digits', () => {
+  assert.deepEqual(['31.1.24', '31.1.2024', '2024-01-31'].map(hasShortYear), [true, false, false])
 })
 
 it('skips a repeated header, but no value that only resembles one', () => {
@@ -94,6 +109,7 @@ it('keeps one decimal mark in a column', () => {
   assert.throws(() => numbers('\t', '1.250', '4,5'), /a decimal comma, but its column has a decimal point/)
   assert.throws(() => numbers('\t', '4,5', '1.250'), /a decimal point, but its column has a decimal comma/)
   assert.deepEqual(numbers('\t', '4,5', '1.250,5', '1.250.000'), ['4.5', '1250.5', '1250000'])
+  assert.equal(numberColumn('\t', 'comma').read('1.250'), '1250')
   assert.throws(() => numbers(';', '1.250'), { isAmbiguous: true })
   assert.throws(() => numbers(',', '1,250'), { isAmbiguous: true })
 })
