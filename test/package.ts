@@ -195,7 +195,8 @@ function checkStart(home: string): void {
     []
   )
   const urls = output.split('\n').filter((line) => line !== '')
-  assert.ok(urls.length < 600, `a visiting node loads ${urls.length} modules, which makes its start slow`)
+  // It takes about 690 if npm installs `uint8arrays` once for each package of libp2p (DEPENDENCIES.md).
+  assert.ok(urls.length < 660, `a visiting node loads ${urls.length} modules, which makes its start slow`)
   const loaded = urls
     .filter(isOwn)
     .map((url) => readFileSync(new URL(url), 'utf8'))
