@@ -61,6 +61,11 @@ export interface TestNetworkOptions {
   /** With a ring: only the homes of an object count towards R and W, as with `halley start --strict`. Default: false. */
   readonly strict?: boolean
   /**
+   * Secrets of the cluster, as for `createNode`. With one, the nodes are a private cluster, in which any node acts as the creator of an object.
+   * Default: none, as with nodes on loopback.
+   */
+  readonly secrets?: readonly string[]
+  /**
    * Whether the nodes follow the rules of an open network, which has no secret and which strangers can reach. All code then has the limits of untrusted
    * code, and a node shows a copy only to the object's other homes. Default: false.
    */
@@ -170,8 +175,8 @@ export interface TestNetwork extends AsyncDisposable {
 
 /**
  * Starts a [simulated cluster](../build/testing.md) in this process.
- * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, or `strict` without
- * a ring
+ * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, `strict` without
+ * a ring, or `secrets` with `open`
  */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
   return (await assembleNetwork(options)).network
@@ -191,7 +196,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   const ownHandlers = new Map<string, Handlers>()
   const handlersOf = (id: string): Handlers => ownHandlers.get(id) ?? defaultHandlers
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
-  const { open = false } = options
+  const { open = false, secrets = [] } = options
+  const isClosed = secrets.length > 0
   const probationMs = options.probationMs ? checkDuration(options.probationMs) : 0
   const namedIn = (option: 'allowExport' | 'allowQuery') =>
     (options[option] ?? []).map((name) => (name === '*' ? name : known(option, name, names)))
@@ -235,7 +241,7 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: { ...nodeOptions, destinationUrls, deployedLimits, probationMs, ...trust },
+    options: { ...nodeOptions, destinationUrls, deployedLimits, probationMs, isClosed, ...trust },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known('behindNat', name, names)),
@@ -366,7 +372,7 @@ const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
   ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
   ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
   ...{ limits: true, operatorKeys: true, webhooks: true, servers: true },
-  ...{ open: true, allowExport: true, allowQuery: true },
+  ...{ secrets: true, open: true, allowExport: true, allowQuery: true },
   probationMs: true
 }
 
@@ -381,6 +387,11 @@ function checkOptions(options: TestNetworkOptions): void {
   if (fault !== undefined) throw new RangeError(fault)
   if (options.probationMs !== undefined && options.open !== true)
     throw new RangeError('probationMs needs open: true')
+  const secrets = [options.secrets ?? []].flat()
+  if (secrets.some((secret) => typeof secret !== 'string' || secret.trim() === ''))
+    throw new RangeError('each of the secrets has to be a string that is not empty')
+  if (secrets.length > 0 && options.open === true)
+    throw new RangeError('an open network has no secret; give either secrets or open: true')
   for (const name of ['loss', 'cacheLoss'] as const) {
     const share = options[name] ?? 0
     if (!(share >= 0 && share <= 1)) throw new RangeError(`${name} is ${share}; it must be from 0 to 1`)

@@ -9,6 +9,9 @@ test('a test network refuses a wrong option', async () => {
     [{ los: 0.5 }, 'createTestNetwork has no option "los"; the nearest one is "loss"'],
     [{ cacheLoss: Number.NaN }, 'cacheLoss is NaN; it must be from 0 to 1'],
     [{ probationMs: 1 }, 'probationMs needs open: true'],
+    [{ secret: 'ours' }, /no option "secret"; the nearest one is "secrets"/],
+    [{ secrets: [undefined] }, 'each of the secrets has to be a string that is not empty'],
+    [{ secrets: ['ours'], open: true }, 'an open network has no secret; give either secrets or open: true'],
     [{ placement: 'star' }, /placement/],
     [{ webhooks: { mail: { clases: ['order'] } } }, /mail has no option "clases"; write "classes"/]
   ] as const)
