@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto'
 import {
   type Attempt,
   type Caller,
+  type ClaimableRequest,
   type ClientRequest,
   type ClientResponse,
   CONDITION_CONTEXTS,
@@ -24,7 +25,6 @@ import {
   fromLegacyElapsed,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
-  type InspectRequest,
   type InstanceTerms,
   isOrdered,
   isOwnKey,
@@ -245,7 +245,7 @@ export class Client {
     return toWriteResult(request.key, await this.#send(request, options))
   }
 
-  #claimed<Request extends PutRequest | InspectRequest>(request: Request, options: InspectOptions): Request {
+  #claimed<Request extends ClaimableRequest>(request: Request, options: InspectOptions): Request {
     const node = this.#node
     return withClaim(
       request,
@@ -446,15 +446,20 @@ export class Client {
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
     checkOptions('delete', options)
-    const request = checked(() => ({
-      op: 'delete' as const,
-      key: this.#key(key),
-      ...payloadOf(payload),
-      ...decodedContext(this.#key(key), context),
-      ...pinOf(pin),
-      ...demandOf(key, ownedBy),
-      ...conditionsOf(this.#key(key), options)
-    }))
+    const request = checked(() =>
+      this.#claimed(
+        {
+          op: 'delete' as const,
+          key: this.#key(key),
+          ...payloadOf(payload),
+          ...decodedContext(this.#key(key), context),
+          ...pinOf(pin),
+          ...demandOf(key, ownedBy),
+          ...conditionsOf(this.#key(key), options)
+        },
+        options
+      )
+    )
     if (pin !== undefined && isOrdered(request.key))
       throw invalidRequest('the delete of an ordered object has no option "pin"; use ifMatch')
     const result = toWriteResult(request.key, await this.#send(request, options))

@@ -18,8 +18,8 @@ const RETRIES = { idempotencyKey: true, idempotencyScope: true, elapsedMs: true 
 const ASKED = { ...USER, ...RETRIES, requestId: true, traced: true, signal: true } as const
 const EXPECTED = { ...ASKED, pin: true, ownedBy: true } as const
 const CONDITIONAL = { ...EXPECTED, ifMatch: true, ifNoneMatch: true } as const
-const OWNER = { ownerKey: true, ownerProof: true, owned: true, handTo: true, adopt: true } as const
-const WRITE = { ...CONDITIONAL, ...OWNER, update: true, ifAbsent: true } as const
+const OWNER = { ownerKey: true, ownerProof: true, owned: true } as const
+const WRITE = { ...CONDITIONAL, ...OWNER, handTo: true, adopt: true, update: true, ifAbsent: true } as const
 const CODE = { code: true, signature: true } as const
 const SET = { ...WRITE, n: true, r: true, w: true, ttl: true } as const
 const CALL = { ...ASKED, wait: true, isVisitor: true, after: true, onWaiting: true } as const
@@ -29,7 +29,7 @@ const METHODS = {
   set: SET satisfies OptionNames<SetOptions>,
   deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<DeployOptions>,
   get: { ...EXPECTED, payload: true, wait: true, ownCopy: true } satisfies OptionNames<GetOptions>,
-  delete: { ...CONDITIONAL, payload: true, context: true } satisfies OptionNames<DeleteOptions>,
+  delete: { ...CONDITIONAL, ...OWNER, payload: true, context: true } satisfies OptionNames<DeleteOptions>,
   call: CALL satisfies OptionNames<CallOptions>,
   query: { ...ASKED, isVisitor: true },
   // The options of an instance apply to its calls and to its watches.

@@ -196,7 +196,9 @@ export interface Logged {
   readonly lost: boolean
 }
 
-export interface DeleteOptions<T = Value> extends Conditional {
+export interface DeleteOptions<T = Value> extends Conditional, InspectOptions {
+  /** As for a put. A delete is the owner's as soon as it has the key. */
+  readonly owned?: boolean
   /** The handlers' `caller.payload`. */
   readonly payload?: T
   /** From an earlier answer: only the versions that it showed are deleted. */

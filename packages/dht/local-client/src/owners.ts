@@ -4,8 +4,8 @@ import { wallMs } from '@halley/clock'
 import {
   AUDIENCE_CHARACTERS,
   asksAsOwner,
+  type ClaimableRequest,
   encodeValue,
-  type InspectRequest,
   isOwned,
   type Millis,
   NOBODY,
@@ -27,7 +27,7 @@ import type { DeployOptions } from './options.ts'
 /** The request for a single object that a proof is valid for. */
 export interface OwnerRequest {
   /** `rehearse` is the dry run of a deploy. */
-  readonly action: 'put' | 'deploy' | 'rehearse' | 'inspect'
+  readonly action: 'put' | 'deploy' | 'rehearse' | 'delete' | 'inspect'
   /** The key of the object. */
   readonly key: string
   /** Whether the object is in the ordered key space. */
@@ -44,7 +44,6 @@ export interface OwnerRequest {
   readonly audience?: readonly string[] | undefined
 }
 
-type Claimable = PutRequest | InspectRequest
 type Intent = Pick<OwnerClaim, 'adopt' | 'handTo'>
 
 /**
@@ -59,12 +58,12 @@ export function proveOwner(privateKey: string, now: number = wallMs(), request?:
     return `${publicKeyFor(privateKey)}.${time}.${signText(classOwnerText(time), privateKey)}`
   const { action, key, ordered, code, value, audience = [] } = request
   const signed = {
-    op: action === 'inspect' ? action : 'put',
+    op: action === 'delete' || action === 'inspect' ? action : 'put',
     key: ordered ? orderedKey(key) : key,
     code,
     over: action === 'deploy' || action === 'rehearse' ? action : undefined,
     value: value === undefined ? undefined : encodeValue(value, 'the value', PLAIN_VALUE_BYTES)
-  } as Claimable
+  } as ClaimableRequest
   const claim = sign(signed, privateKey, intentOf(request), time, audience)
   return [claim.key, time, claim.signature, claim.audience].join('.')
 }
@@ -75,7 +74,7 @@ export function classOwnerText(time: number | string): string {
 }
 
 function sign(
-  request: Claimable,
+  request: ClaimableRequest,
   privateKey: string,
   intent: Intent,
   signedAt: Millis,
@@ -101,7 +100,7 @@ const PROOF = new RegExp(`^([\\w-]{43})\\.(\\d{1,15})\\.([\\w-]{86})\\.([!-~]{0,
  * @param audience gives the names of the cluster
  * @throws HalleyError REQUEST_INVALID, NOT_OWNER, OPERATOR_KEY_INVALID
  */
-export function withClaim<Request extends Claimable>(
+export function withClaim<Request extends ClaimableRequest>(
   request: Request,
   options: Pick<DeployOptions, 'ownerKey' | 'ownerProof' | 'owned' | 'adopt' | 'handTo'>,
   now: () => Millis,

@@ -5,7 +5,7 @@ import { type Failure, OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import { toLegacyRequest } from './old-data/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
-import type { Attempt, Caller, ClientRequest, InspectRequest, PutRequest } from './request.ts'
+import type { Attempt, Caller, ClaimableRequest, ClientRequest } from './request.ts'
 import type { ClientResponse, Reply } from './response.ts'
 import { encodeMessage } from './wire/codec.ts'
 
@@ -61,7 +61,7 @@ export function digestOfRequest(given: ClientRequest, attempt: Attempt): string 
   )
 }
 
-function withoutClaim({ claim: _, ...request }: PutRequest | InspectRequest): ClientRequest {
+function withoutClaim({ claim: _, ...request }: ClaimableRequest): ClientRequest {
   return request
 }
 

@@ -3,7 +3,7 @@ import { isPublicKey, isWeakKey } from './entries.ts'
 import { ModelError } from './errors.ts'
 import { PLAIN_VALUE_BYTES } from './limits.ts'
 import { type OwnerClaim, ownerTerms } from './record/ownership.ts'
-import type { ClientRequest, Conditions, InspectRequest, PutRequest } from './request.ts'
+import type { ClaimableRequest, ClientRequest, Conditions, PutRequest } from './request.ts'
 import { toJson } from './values/json.ts'
 import { decodeBoxed } from './values/value.ts'
 
@@ -33,10 +33,7 @@ export function demandedOwner(request: AnyRequest): string | undefined {
 }
 
 /** The terms that the claim has to be signed with. @throws ModelError if the value is malformed */
-export function termsOf(
-  request: PutRequest | InspectRequest,
-  claim: Parameters<typeof ownerTerms>[2]
-): string {
+export function termsOf(request: ClaimableRequest, claim: Parameters<typeof ownerTerms>[2]): string {
   const { over = request.op, value } = request as PutRequest
   return ownerTerms(over, value && toJson(decodeBoxed(value, 'the value', PLAIN_VALUE_BYTES)), claim)
 }

@@ -188,6 +188,8 @@ export interface DeleteRequest extends Extensible {
   readonly pin?: string
   /** The public key that the object is expected to belong to. As with a pin, no other object is run. */
   readonly ownedBy?: string
+  /** The signature with which the owner deletes an object that has no onDelete. */
+  readonly claim?: OwnerClaim
   readonly conditions?: Conditions
 }
 
@@ -197,6 +199,9 @@ export interface InspectRequest extends Extensible {
   /** With it, the owner sees the message of a failed timer. */
   readonly claim?: OwnerClaim
 }
+
+/** The requests that an owner can sign. */
+export type ClaimableRequest = PutRequest | DeleteRequest | InspectRequest
 
 export type ClientRequest = CallRequest | PutRequest | GetRequest | DeleteRequest | InspectRequest
 

@@ -1,8 +1,8 @@
 // The rules for objects with an owner (model/src/record/ownership.ts). The claim of a request was verified on arrival (request-path/src/request/proofs.ts).
 //
-//   - Only a deploy changes the code of an owned object, and only with the key that holds it. No onUpdate is asked.
+//   - Only a deploy changes the code of an owned object, and only with the key that holds it.
 //   - An object becomes a key's only by that key's own request: when it creates the object, or adopts it. Handing it on only says who may adopt it.
-//   - Values and deletes are left to the handlers. But no value may replace the object, or stand beside it.
+//   - Values are left to the handlers, and so are deletes if there is an onDelete. But no value may replace the object, or stand beside it.
 import {
   areRelated,
   type Content,
@@ -136,7 +136,7 @@ export function deployRefusal(request: PutRequest, versions: readonly Sibling[])
   for (const version of withCode.length > 0 ? withCode : versions) {
     const ownership = latestOwnership(versions, version)
     if (ownership !== undefined && holderOf(ownership) !== claim?.key)
-      return notOwner(ownership, claim === undefined ? 'no key was given' : `the given key is ${claim.key}`)
+      return notOwner(ownership, 'deploy to the object')
     if (claim === undefined) continue
     if (version.ownership?.key !== claim.key && !claim.adopt) return NOT_ADOPTED
     if (ownership?.key === claim.key && claim.signedAt < ownership.signedAt) return OUTDATED
@@ -155,15 +155,16 @@ export function creationRefusal({ request, record }: EventFacts): Failure | unde
 /** Why a put may not replace these versions, or add one beside them. */
 export function replacementRefusal(versions: readonly Sibling[]): Failure | undefined {
   const ownership = versions.findLast(hasOwner)?.ownership
-  return ownership && notOwner(ownership, 'a put can only give a value to an onUpdate that keeps the object')
+  return ownership && notOwner(ownership, 'replace the object, by a deploy')
 }
 
-function notOwner(ownership: Ownership, why: string): Failure {
+/** @param action what only the owner can do */
+export function notOwner(ownership: Ownership, action: string): Failure {
   const owner = holderOf(ownership)
   const message =
     owner === NOBODY
-      ? 'the owner of the object has given it up, so its code never changes'
-      : `only the key ${owner} can change the code of the object, by a deploy, and ${why}`
+      ? 'the owner of the object has given it up, so its code never changes, and only its handlers can delete it'
+      : `only the key ${owner} can ${action}`
   return { code: 'NOT_OWNER', message, details: { owner } }
 }
 

@@ -51,7 +51,12 @@ const FIELDS: Readonly<
     ownedBy: OWNED_BY,
     claim: CLAIM
   }),
-  delete: new TaggedFields<DeleteRequest>({ conditions: CONDITIONS, ownedBy: OWNED_BY }),
+  delete: new TaggedFields<DeleteRequest>({
+    conditions: CONDITIONS,
+    ownedBy: OWNED_BY,
+    // A node that ignores the claim allows no more than it would without one.
+    claim: { tag: CLAIM.tag, codec: OWNER_CLAIM }
+  }),
   inspect: new TaggedFields<InspectRequest>({ claim: CLAIM })
 }
 

@@ -1,13 +1,23 @@
 // Decides a delete. Each live version that the client has seen, according to its context, may refuse in its onDelete; without a context,
-// each live version may. A tombstone then supersedes them, and is kept until every replica has it. Equal versions, which two coordinators
-// may write for one put, are deleted together.
+// each live version may. Code without an onDelete refuses everybody but its creator (../creator.ts). A tombstone then supersedes the versions,
+// and is kept until every replica has it. Equal versions, which two coordinators may write for one put, are deleted together.
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
-import { type DeleteRequest, type Edit, hasSeen, isOrdered, isRetry, knowsWritesOf } from '@halley/model'
+import {
+  type DeleteRequest,
+  type Edit,
+  hasSeen,
+  isOrdered,
+  isRetry,
+  knowsWritesOf,
+  type Sibling
+} from '@halley/model'
+import { isCreator, notCreator } from '../creator.ts'
 import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
 import { hasSay, ignoredRefusers } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { stateParts } from './crdt.ts'
+import { isInstance } from './instance.ts'
 import { answerOf } from './put-commit.ts'
 
 export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
@@ -25,10 +35,14 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
+  const barred = own.filter((sibling) => isBarred(facts, sibling))
+  const foreign = barred.at(-1)
+  if (foreign !== undefined && own.every((sibling) => sibling.code === undefined || barred.includes(sibling)))
+    return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
   const deciders = own.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
   const staying = ignoredRefusers(facts, deciders, outcomes)
-  const targets = seen.filter((sibling) => !staying.includes(sibling))
+  const targets = seen.filter((sibling) => !staying.includes(sibling) && !barred.includes(sibling))
   for (const outcome of staying.length === 0 ? outcomes : []) {
     if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
     if (outcome.decision === 'refuse') return refused('onDelete')
@@ -49,6 +63,12 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
     ...answerOf(outcomes)
   })
   return { do: 'commit', edits, ...localChange(facts), quorum: facts.quorum, answer }
+}
+
+/** Whether only its creator may delete the version, and the caller is somebody else. The guard of its class decides about an instance. */
+function isBarred(facts: EventFacts, version: Sibling): boolean {
+  if (version.code === undefined || handles(version, 'onDelete') || isInstance(version)) return false
+  return !isCreator(facts, version, facts.live)
 }
 
 /**

@@ -1,16 +1,14 @@
 // A deploy: an object gets new code and keeps its state, its lifetime, its quorum and its replica-local state (`local`).
 //
 //   no live version:  as a put: [put]
-//   live versions:    [load] ──► [update] by the old code ──► [upgrade], or [load] with the old state ──► one edit for each version
+//   live versions:    [load] ──► [upgrade], or [load] with the old state ──► one edit for each version
 //
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
 //
-// - If the object has an owner's key, only that key may deploy (../owners.ts), and the next three points do not apply.
-// - For the owning node, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
-// - In a cluster with a secret, every node counts as owning it, so that an object can still be repaired when its owning node is gone.
-// - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
-//   whole state.
-// - If an independently created object (a rival, ../rivals.ts) has the same key, a deploy through the owning node leaves the rival as it is.
+// - Only the object's creator may deploy (../creator.ts), because the new code sees the whole state. The old code is not asked, so a deploy
+//   can repair any handler.
+// - On an open network, a stranger's object under the same key (a rival, ../rivals.ts) stays as it is. A plain value may be a stranger's too,
+//   so it cannot be deployed to.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
@@ -31,15 +29,15 @@ import {
   type UpgradeInputs
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
+import { isCreator, notCreator } from '../creator.ts'
 import { dotsOf } from '../edits.ts'
-import type { Failed, Succeeded } from '../invocation.ts'
-import { asClaimed, changesHands, deployRefusal, hasOwner, needsAdoption } from '../owners.ts'
-import { hasRivals } from '../rivals.ts'
-import { type EventFacts, failPut, handles, invoke, localChange, type Step } from '../step.ts'
-import { actsAsOwner } from '../turn-request.ts'
+import type { Succeeded } from '../invocation.ts'
+import { asClaimed, changesHands, deployRefusal, needsAdoption } from '../owners.ts'
+import { type EventFacts, failPut, invoke, localChange, type Step } from '../step.ts'
 import { conversionsAfter, missedBy } from './conversions.ts'
-import { stateParts, withUpgradedFields } from './crdt.ts'
+import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
+import { isInstance } from './instance.ts'
 import { handlersInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
@@ -47,51 +45,25 @@ import { freshInputs, upgradeForDeploy } from './upgrade.ts'
 
 export function deployStep(facts: EventFacts<PutRequest>): Step {
   const { request, outcomes } = facts
-  const isOwn = (version: Sibling): boolean => !hasOwner(version) && actsAsOwner(facts, version.owner)
-  const own = hasRivals(facts) && !request.claim ? facts.live.filter((one) => isOwn(one) && one.code) : []
-  const live = own.length > 0 ? own : facts.live
+  const live = reachedVersions(facts)
+  if ('code' in live) return { do: 'fail', failure: live }
   const holders = live.length > 0 ? live : endedHolders(facts)
   const behind = leftBehind(facts, holders)
   if (live.length === 0 && behind.length === 0) return putStep(facts)
-  const refusal = deployRefusal(request, live)
-  if (refusal !== undefined) return { do: 'fail', failure: refusal }
   const code = codeOf(request)
-  const deciders = live.filter(
-    (version) => handles(version, 'onUpdate') && !isOwn(version) && !latestOwnership(live, version)
-  )
-  // The outcomes come in this order: [load], one [update] for each version whose onUpdate is asked (`deciders`), and the upgrade of each version that is
-  // replaced.
-  const failedAt = outcomes.slice(0, 1 + deciders.length).findIndex(({ ok }) => !ok)
-  // Undefined if [load] has failed, which is the new code's fault.
-  const failing = deciders[failedAt - 1]
-  if (failedAt >= 0) {
-    const failStep = failPut(outcomes[failedAt] as Failed, failing === undefined ? 'new' : 'stored')
-    return failStep.failure.details?.whose === 'stored'
-      ? rejectedByOldCode(failing as Sibling, failStep.failure)
-      : failStep
-  }
-
-  const [loaded, ...laterOutcomes] = outcomes as readonly Succeeded[]
+  // The outcomes come in this order: [load], and the upgrade of each version that is replaced.
+  const [loaded] = outcomes
   if (loaded === undefined) return invoke(facts, code, 'load', {})
+  if (!loaded.ok) return failPut(loaded, 'new')
   const invalid = handlersInvalid(loaded, request)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
-  const refusing = deciders.find(
-    (_, at) => laterOutcomes[at] !== undefined && laterOutcomes[at].decision !== 'accept'
-  )
-  if (refusing !== undefined) return rejectedByOldCode(refusing)
-  const decider = deciders[laterOutcomes.length]
-  if (decider?.code !== undefined)
-    return invoke(facts, decider.code, 'update', {
-      ...stateParts(facts.key, decider),
-      incoming: loaded.state
-    })
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
   const former = [...behind, ...live].filter((version) => isReplaced(version, live, newCode, request))
   const upgrades: Succeeded[] = []
   const edits: Edit[] = []
   let unconverted: Failure | undefined
-  let at = 1 + deciders.length
+  let at = 1
   for (const version of former) {
     const inputs = freshInputs(facts, at)
     const missed = missedBy(version, successorOf(facts, version), newCode)
@@ -122,25 +94,41 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
   if (unconverted !== undefined && edits.length + live.length === 0)
     return { do: 'fail', failure: unconverted }
-  const decided = { ...facts, outcomes: [...outcomes.slice(0, 1 + deciders.length), ...upgrades] }
+  const decided = { ...facts, outcomes: [loaded, ...upgrades] }
   const commit = (final: readonly Edit[]): Step =>
     commitPut(decided, final, { ...localChange(decided), quorum: facts.quorum })
   return afterDeployMerge({ ...facts, live, outcomes: outcomes.slice(at) }, edits, commit)
+}
+
+/** The live versions that the caller deploys to, or why it may not. */
+function reachedVersions(facts: EventFacts<PutRequest>): readonly Sibling[] | Failure {
+  const { request, live, options } = facts
+  const withCode = live.filter(({ code }) => code !== undefined)
+  const last = withCode.at(-1)
+  if (last === undefined)
+    return options.isOpenNetwork && live.length > 0
+      ? OVER_PLAIN_VALUE
+      : (deployRefusal(request, live) ?? live)
+  // The guard of its class decides about an instance (instance.ts).
+  const own = withCode.filter((version) => isInstance(version) || isCreator(facts, version, live))
+  if (own.length === 0) return notCreator(facts, last, live, 'deploy to')
+  const reached = options.isOpenNetwork && own.length < withCode.length ? own : live
+  return deployRefusal(request, reached) ?? reached
 }
 
 function successorOf({ rivalry }: EventFacts, version: Sibling): Sibling | undefined {
   return rivalry?.replaced?.find((replaced) => replaced.version === version)?.successor
 }
 
-/** The deleted or expired versions whose code has failed to upgrade a concurrent write, if the caller may deploy to them without asking an onUpdate. */
+/** The deleted or expired versions whose code has failed to upgrade a concurrent write, if the caller is their creator. */
 function endedHolders(facts: EventFacts<PutRequest>): Sibling[] {
   return (facts.rivalry?.replaced ?? [])
     .map(({ successor }) => successor)
-    .filter((ended) => hasOwner(ended) || actsAsOwner(facts, ended.owner))
+    .filter((ended) => isCreator(facts, ended, [ended]))
     .filter((ended) => deployRefusal(facts.request, [ended]) === undefined)
 }
 
-/** The versions that an earlier deploy has not reached, or could not upgrade (catch-up.ts). Their code is not asked. */
+/** The versions that an earlier deploy has not reached, or could not upgrade (catch-up.ts). */
 function leftBehind({ request, rivalry }: EventFacts<PutRequest>, holders: readonly Sibling[]): Sibling[] {
   return (rivalry?.replaced ?? [])
     .filter(({ successor }) => holders.some(({ born }) => born === successor.born))
@@ -217,18 +205,10 @@ function forConcurrentWrites(
   })
 }
 
-function rejectedByOldCode(
-  { owner = 'the node that made it' }: Sibling,
-  failure: Failure = NOT_ACCEPTED
-): Step {
-  const message = `${failure.message}. Deploy through ${owner}, which put the current code: there the object is not asked. In a cluster with a secret, any node will do`
-  return { do: 'fail', failure: { ...failure, message, details: { ...failure.details, owner } } }
-}
-
-const NOT_ACCEPTED: Failure = {
+const OVER_PLAIN_VALUE: Failure = {
   code: 'REFUSED',
-  message: 'the object did not take the new code: its onUpdate did not return it',
-  details: { handler: 'onUpdate' }
+  message:
+    'the key has a plain value, which on an open network anybody may have put, so it cannot become the state of your code. Delete the value first, or use another key'
 }
 
 const NOT_UPGRADED: Failure = {

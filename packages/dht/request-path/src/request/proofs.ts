@@ -14,6 +14,7 @@
 import {
   bareKey,
   type Caller,
+  type ClaimableRequest,
   type ClientRequest,
   type Conditions,
   decodeBoxed,
@@ -23,7 +24,6 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
-  type InspectRequest,
   isWeakKey,
   type Millis,
   type OwnerClaim,
@@ -90,7 +90,7 @@ export class Proofs {
   }
 
   /** Checks the proof of an object's owner (dht/model/src/record/ownership.ts). */
-  #claimRefusal(request: PutRequest | InspectRequest, claim: OwnerClaim): Failure | undefined {
+  #claimRefusal(request: ClaimableRequest, claim: OwnerClaim): Failure | undefined {
     const refusal = (why: string): Failure => ({
       code: 'NOT_OWNER',
       message: `the proof of the owner's key ${why}`
@@ -103,7 +103,7 @@ export class Proofs {
     return refusal("has a time that is over five minutes from the node's; check both clocks")
   }
 
-  #isClaimSigned(request: PutRequest | InspectRequest, claim: OwnerClaim): boolean {
+  #isClaimSigned(request: ClaimableRequest, claim: OwnerClaim): boolean {
     const { code = '' } = request as PutRequest
     try {
       const text = ownerText(request.key, sha256(code), claim.signedAt, termsOf(request, claim))
