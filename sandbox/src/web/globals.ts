@@ -13,6 +13,7 @@ const GROUPS = [
   [/\bText(?:En|De)coder\b/, 'encoding'],
   [/\bURL(?:SearchParams)?\b/, 'url'],
   [/\bstructuredClone\b/, 'clone'],
+  [/\bRefusal\b/, 'refusal'],
   // Code that tests for `crypto` in order to use `crypto.subtle` must go on finding none.
   [/\b(?:getRandomValues|randomUUID)\b/, 'random']
 ] as const

@@ -22,6 +22,7 @@ import {
   encodeValue,
   explainStuck,
   type FailedResponse,
+  type Failure,
   fromLegacyElapsed,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
@@ -61,7 +62,7 @@ import { codeWarnings } from '@halley/model/spelling'
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
-import { isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import { handlerError, isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
 import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
 import type { SendDirectly } from './direct.ts'
@@ -341,7 +342,6 @@ export class Client {
     this.#counters.add('watches')
     checkOptions('watch', others)
     const request = checked(() => {
-      // A watched method changes nothing, not even for its first result.
       const extra = instance && { instance, watching: true as const }
       const demands = { ...pinOf(pin), ...demandOf(key, ownedBy) }
       return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...demands, ...extra }
@@ -386,7 +386,7 @@ export class Client {
     for await (const { response, isRefused } of this.#cursors(request, caller, signal, user)) {
       if (isRefused && !response.ok) throw errorOf(response.failure)
       if (response.ok) state = toGetResult(key, response, decode)
-      const change = response.ok ? state : { ...state, error: errorOf(response.failure) }
+      const change = response.ok ? state : { ...state, error: errorFor(request, response.failure) }
       const reads = readsOf(response)
       yield reads === undefined ? change : { ...change, reads }
     }
@@ -585,8 +585,13 @@ export class Client {
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
     if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
       return errorOf(withUnknownOutcome(failure))
-    return errorOf(failure)
+    return errorFor(request, failure)
   }
+}
+
+/** The caller of a method converts what that has thrown, because it knows the method's name. */
+function errorFor(request: ClientRequest, failure: Failure): HalleyError {
+  return 'instance' in request ? errorOf(failure) : handlerError(errorOf(failure))
 }
 
 /** A watch signs again when its proof has expired. If that happens within this time, a clock is wrong, and the watch reports the error. */

@@ -8,8 +8,8 @@
 //
 // - One get answers all watchers of an object if no handler ran for it. Otherwise each view has its own get, because onGet may answer
 //   each one differently. Watchers have the same view if a handler cannot tell them apart.
-// - A watcher's first get is an ordinary one. Otherwise watching would bypass an object that counts its gets, or that deletes itself when
-//   it is read. The changes of later gets are discarded, because they would trigger the watch again, endlessly.
+// - No get for a watcher changes anything, not even the first. A change would trigger the watch again, and a client begins its watch anew
+//   whenever it reconnects.
 // - A slow client asks for the next state later, and skips the states in between. So nothing is buffered for it here.
 // - Network failures are retried. A client is notified of a lasting failure, and gets the state when it is available again.
 import {
@@ -377,8 +377,7 @@ export class Watchers {
     this.counts.add('watcherGets')
     const own = coordinates()
     const caller = own === undefined ? watcher.caller : { ...watcher.caller, coordinates: own }
-    const watching = watcher.seen === undefined ? {} : { watching: true as const }
-    origin.start(id, { ...watcher.request, ...watching }, caller)
+    origin.start(id, { ...watcher.request, watching: true }, caller)
   }
 }
 
@@ -388,9 +387,8 @@ const FULL: Failure = {
   details: { allowed: WATCHERS }
 }
 
-/** The watcher's view: all that a handler can know about it, as text. Undefined before its first state, whose get may have effects. */
-function viewOf({ request: { payload, pin, ownedBy, instance }, caller, seen }: Watcher): string | undefined {
-  if (seen === undefined) return undefined
+/** The watcher's view: all that a handler can know about it, as text. */
+function viewOf({ request: { payload, pin, ownedBy, instance }, caller }: Watcher): string {
   const { address, user, proof, login, object } = caller
   const bytes = [payload, login?.claims].map((value) => value && Buffer.from(value).toString('base64'))
   return JSON.stringify([bytes, pin, ownedBy, instance, address, user, proof, object])

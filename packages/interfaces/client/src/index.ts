@@ -21,6 +21,7 @@ export {
   type OwnedWrite,
   ownedKeys
 } from './owned/owned-keys.ts'
+export type { RuleChanges } from './owned/rules.ts'
 export type {
   Change,
   DeleteOptions,

@@ -67,3 +67,16 @@ export function methodError(error: HalleyError, method: string): HalleyError {
   const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details
   return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })
 }
+
+/** A handler's `Refusal` gets its own code and message, as if the handler were a method. Any other error stays as it is. */
+export function handlerError(error: HalleyError): HalleyError {
+  const handler = refuserOf(error)
+  return handler === undefined ? error : methodError(error, handler)
+}
+
+/** The handler that has thrown a `Refusal`, if that is the failure. Only the message has the name of what was thrown. */
+export function refuserOf({ code, message }: Pick<HalleyError, 'code' | 'message'>): string | undefined {
+  return code === 'HANDLER_THREW'
+    ? /^(?:the constructor or )?(\w+) threw Refusal \[/.exec(message)?.[1]
+    : undefined
+}

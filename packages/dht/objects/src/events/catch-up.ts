@@ -91,8 +91,13 @@ function upgradedVersion(
   if (!outcome.ok) return outcome
   if (outcome.decision === 'refuse') return { failure: NOT_UPGRADED }
   const { timers, timerFailures, ...rest } = withCodeOf(version, successor)
-  const former = { timers, handlers: (version.code as Code).handlers }
-  const upgraded = { ...rest, ...upgradedTimers(outcome, former, facts), state: outcome.state }
+  const schedule = upgradedTimers(
+    successor.code as Code,
+    outcome.timers,
+    { code: version.code, timers },
+    facts
+  )
+  const upgraded = { ...rest, ...schedule, state: outcome.state }
   const failure = timersFull(upgraded.timers)
   return failure === undefined ? { version: upgraded } : { failure }
 }

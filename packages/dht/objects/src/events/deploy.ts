@@ -9,7 +9,7 @@
 //   can repair any handler.
 // - On an open network, a stranger's object under the same key (a rival, ../rivals.ts) stays as it is. A plain value may be a stranger's too,
 //   so it cannot be deployed to.
-// - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
+// - The old state overrides the new code's initial data. The new code's onUpgrade, if it has one, continues from there.
 // - A class upgrades as it does for its instances (class-upgrade.ts).
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
 // - The old onMerge never runs, because it may be the handler that the deploy fixes. The new one runs in the next event, or at once (deploy-merge.ts).
@@ -171,7 +171,7 @@ function contentOf(
   return {
     ...version,
     ...(isSameCode && timerFailures && { timerFailures }),
-    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, facts),
+    ...upgradedTimers({ ...code, handlers }, outcome.timers, { code: version.code, timers }, facts),
     code: {
       ...code,
       handlers,

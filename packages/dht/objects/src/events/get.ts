@@ -8,7 +8,8 @@
 //
 // Invariants:
 // 1. What onGet or onMerge has changed is durable at a write quorum before the reply is sent.
-// 2. A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
+// 2. A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing:
+//    an onGet that would fails, so that no watcher has an answer for which the object has not been changed.
 // 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
 import {
@@ -30,7 +31,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
-import type { Succeeded } from '../invocation.ts'
+import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
 import { decidingVersions, hasSay, ignoredRefusers, isKin, objectIdOf } from '../rivals.ts'
 import {
   type Answer,
@@ -49,10 +50,11 @@ import { mailStep } from './outbox.ts'
 import { timersFull } from './timers.ts'
 
 export function getStep(facts: EventFacts<GetOrCall>): Step {
-  const { request, live, outcomes } = facts
+  const { request, live } = facts
   // A message from another object, or the answer to one, runs as a get.
   if (request.op === 'get' && request.mail !== undefined) return mailStep(facts, request.mail)
 
+  const outcomes = isForWatcher(request) ? facts.outcomes.map(unlessChanging) : facts.outcomes
   // `outcomes[i]` belongs to `withOnGet[i]`.
   const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
   const ignored = ignoredRefusers(facts, withOnGet, outcomes)
@@ -65,6 +67,19 @@ export function getStep(facts: EventFacts<GetOrCall>): Step {
   const step = answerStep(facts, withOnGet, ignored)
   if (facts.rivalry === undefined || fits(step)) return step
   return answerWithinLimits(facts, withOnGet, ignored)
+}
+
+function unlessChanging(outcome: Outcome): Outcome {
+  return outcome.ok && hasSideEffects(outcome)
+    ? { ok: false, failure: GET_WRITES, usage: outcome.usage }
+    : outcome
+}
+
+const GET_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message:
+    'onGet changes the object, so it cannot be watched; nothing was changed. Use a get, or let onGet change nothing if caller.watching is true',
+  details: { handler: 'onGet' }
 }
 
 function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code): Step {

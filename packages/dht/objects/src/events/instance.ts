@@ -103,13 +103,12 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
   if (created === undefined) return invoke(facts, code, 'put', {})
   if (!created.ok) return { do: 'fail', failure: created.failure }
   if (created.decision === 'refuse') return refused('onPut')
-  const { handlers, timers = [] } = created
+  const { handlers, timers } = created
   const instance: Sibling = {
     dot: UNSTORED,
     kind: 'value',
     code: { ...code, handlers },
-    // Unlike a single object, an instance does not get the default timer `tick`.
-    ...firstTimers({ handlers, timers }, [], facts),
+    ...firstTimers({ ...code, handlers }, timers, facts),
     state: stateWith(created, terms),
     born: newIncarnation(facts),
     owner: caller.id,
@@ -159,12 +158,11 @@ function upgradedVersion(
   terms: ClassVersion
 ): Sibling {
   const [{ handlers, removed }, state] = [outcome, stateWith(outcome, terms)]
-  // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
-  const former = { timers, handlers: [...(version.code?.handlers ?? []), 'onTimer'], isInstance: true }
   const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
   // Siblings keep their times, by which a merge may choose the latest write.
   const writtenAt = isOrdered(facts.key) ? facts.now : version.writtenAt
-  return { ...version, ...upgradedTimers(outcome, former, facts), code, state, writtenAt }
+  const schedule = upgradedTimers(code, outcome.timers, { code: version.code, timers }, facts)
+  return { ...version, ...schedule, code, state, writtenAt }
 }
 
 function methodStep(facts: CallFacts, terms: InstanceTerms): Step {

@@ -43,7 +43,7 @@ export function newVersion(facts: EventFacts<PutRequest>, state: EncodedValue, c
     kind: 'value',
     ...(codeRun && {
       code: { ...codeOf(request), handlers: codeRun.handlers, ...trustOf(facts, codeRun.handlers) },
-      ...firstTimers(codeRun, stored, facts)
+      ...firstTimers({ source: request.code ?? '', handlers: codeRun.handlers }, codeRun.timers, facts)
     }),
     state,
     ...(quorum === undefined ? {} : { quorum }),

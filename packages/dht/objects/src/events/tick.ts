@@ -7,9 +7,9 @@
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
 // Invariants:
-// 1. A tick whose onTimer fails changes no state. Its timer is postponed or removed, so that it holds up none of the object's other timers.
-// 2. An instance of a class repeats a failed tick until it succeeds. A single object instead keeps the reason, for its author. If the tick
-//    ran at a replica, that node keeps it (../replica-failures.ts).
+// 1. A tick whose onTimer fails changes no state. Its timer is postponed, so that it holds up none of the object's other timers.
+// 2. A failed tick is retried until it succeeds. A single object also keeps the reason, for its author. If the tick ran at a replica, that
+//    node keeps it (../replica-failures.ts).
 // 3. A tick that fails through no fault of its handler commits nothing, so its timer stays due.
 import {
   areSameBytes,
@@ -20,7 +20,6 @@ import {
   type Failure,
   NOT_THE_HANDLERS_FAULT,
   nextAtReplica,
-  parseStub,
   retryName,
   type ScheduledTimer,
   type Sibling,
@@ -52,6 +51,7 @@ import {
   advance,
   afterFailure,
   applyTimerActions,
+  getsDefaultTimer,
   invokeTick,
   retryPauseMs,
   SELECT_HANDLER,
@@ -85,7 +85,7 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   const { timer, version } = overdue
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
-  if (outcome === undefined && takesTicks(version)) return invokeTick(facts, version, tick)
+  if (outcome === undefined && takesTick(version, timer)) return invokeTick(facts, version, tick)
 
   const after = contentAfter(facts, version, tick, outcome)
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
@@ -106,9 +106,12 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   })
 }
 
-/** The tick of an instance without an onTimer runs, too. It fails (`checkTick`), so that it is logged and repeated. */
-function takesTicks(version: Sibling): boolean {
-  return handles(version, 'onTimer') || isInstance(version)
+/**
+ * Whether the timer runs. It does so even without an onTimer: the tick then fails (`checkTick`), so that it is
+ * logged and retried. A stored version may have a default timer that its code does not get. That one is removed.
+ */
+function takesTick({ code }: Sibling, { given: isDefault }: Timer): boolean {
+  return code !== undefined && (!isDefault || getsDefaultTimer(code))
 }
 
 interface AfterTick {
@@ -117,7 +120,7 @@ interface AfterTick {
   readonly violation?: Failure | undefined
 }
 
-/** The version after a tick. @param outcome undefined if the object has no onTimer */
+/** The version after a tick. @param outcome undefined if the timer is removed without a run */
 function contentAfter(
   facts: EventFacts,
   version: Sibling,
@@ -125,34 +128,25 @@ function contentAfter(
   outcome: Outcome | undefined
 ): AfterTick {
   const { now } = facts
-  if (outcome === undefined) return afterUnhandledTick(version, tick, now)
-  if (!outcome.ok) return afterFailedTick(version, tick, outcome.failure, now)
+  if (outcome === undefined) {
+    const others = (version.timers ?? []).filter(({ name }) => name !== tick.name)
+    return { content: { ...contentWithoutTimers(version, tick), ...sorted(others) } }
+  }
+  if (!outcome.ok) return { content: afterFailedTick(version, tick, outcome.failure, now) }
 
   const schedule = scheduleAfter(facts, version, tick, outcome)
   const tooManyTimers = timersFull(schedule.timers)
-  if (tooManyTimers !== undefined) {
-    const { content, violation } = afterFailedTick(version, tick, tooManyTimers, now)
-    return { content, violation: violation ?? tooManyTimers }
-  }
+  if (tooManyTimers !== undefined)
+    return { content: afterFailedTick(version, tick, tooManyTimers, now), violation: tooManyTimers }
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   return { content: { ...contentWithoutTimers(version, tick), ...schedule, ...state } }
 }
 
-/** Removes a timer that no handler takes. */
-function afterUnhandledTick(version: Sibling, tick: Tick, now: number): AfterTick {
-  const remaining = (version.timers ?? []).filter(({ name }) => name !== tick.name)
-  const recorded = timerFailureOf(tick, NO_HANDLER, now, true)
-  return { content: { ...contentWithoutTimers(version, tick, recorded), ...sorted(remaining) } }
-}
-
-function afterFailedTick(version: Sibling, tick: Tick, failure: Failure, now: number): AfterTick {
-  const remaining = afterFailure(version.timers, tick, isInstance(version), now)
-  const isGivenUp = remaining.length < (version.timers?.length ?? 0)
-  // The failures of an instance are in the log of its class, which every node can show.
-  const recorded = isInstance(version) ? undefined : timerFailureOf(tick, failure, now, isGivenUp)
+function afterFailedTick(version: Sibling, tick: Tick, failure: Failure, now: number): Content {
+  const recorded = failureToKeep(version, tick, failure, now)
   return {
-    content: { ...contentWithoutTimers(version, tick, recorded), ...sorted(remaining) },
-    violation: isGivenUp ? givenUp(tick) : undefined
+    ...contentWithoutTimers(version, tick, recorded),
+    ...sorted(afterFailure(version.timers, tick, now))
   }
 }
 
@@ -180,29 +174,22 @@ function contentWithoutTimers(version: Sibling, tick: Tick, failure?: TimerFailu
   return timerFailures.length === 0 ? content : { ...content, timerFailures }
 }
 
-/** A failure in the form in which it is stored. @param isDropped whether the timer is removed */
-function timerFailureOf(
+/** A failure in the form in which it is stored. Those of an instance are in the log of its class instead. */
+function failureToKeep(
+  version: Sibling,
   { name }: Tick,
   { code, message, details }: Failure,
-  now: number,
-  isDropped: boolean
-): TimerFailure {
+  now: number
+): TimerFailure | undefined {
+  if (isInstance(version)) return undefined
   const line = details?.line
   return {
     timer: name,
     at: Math.floor(now),
     code,
     message: message.slice(0, TIMER_FAILURE_CHARACTERS).toWellFormed(),
-    ...(typeof line === 'number' && Number.isSafeInteger(line) && line > 0 && { line }),
-    ...(isDropped && { isDropped })
+    ...(typeof line === 'number' && Number.isSafeInteger(line) && line > 0 && { line })
   }
-}
-
-const NO_HANDLER: Failure = { code: 'TIMER_INVALID', message: 'the code has no onTimer' }
-
-function givenUp({ name }: Tick): Failure {
-  const message = `the timer "${name}" is given up, because its last attempt has failed. Only the timers of a class are repeated until they succeed`
-  return { code: 'TIMER_INVALID', message }
 }
 
 // ── at each replica ──
@@ -224,7 +211,7 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const [outcome] = outcomes
   // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes selectReplicas run afterwards.
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
-  if (outcome === undefined && !selects && takesTicks(version)) return invokeTick(facts, version, tick)
+  if (outcome === undefined && !selects && takesTick(version, timer)) return invokeTick(facts, version, tick)
 
   const step: CommitStep = {
     do: 'commit',
@@ -234,30 +221,28 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
     ...(selects ? { selects } : {}),
     answer: contextOnly
   }
-  const hasFailed = outcome?.ok === false
-  if (hasFailed && isInstance(version)) {
+  if (outcome?.ok === false) {
     // The pause grows with the tick's delay, but never beyond the timer's interval.
     const pauseMs = Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
     const withRetry = ticksAfter(facts, retryName(live, timer.name), Math.round(now + pauseMs))
-    return { ...step, ticks: withRetry, ticked: { version, timer: timer.name, failure: undefined } }
+    const failure = failureToKeep(version, tick, outcome.failure, now)
+    return { ...step, ticks: withRetry, ticked: { version, timer: timer.name, failure } }
   }
 
   // The tick counts as done, together with those that were missed.
   const lastDue = due + (timer.every ?? 0) * fullTick.missed
-  const isOneShot = timer.every === undefined
-  const failure = hasFailed ? timerFailureOf(tick, outcome.failure, now, isOneShot) : undefined
   return {
     ...step,
     ticks: ticksAfter(facts, timer.name, lastDue),
-    ticked: { version, timer: timer.name, failure }
+    ticked: { version, timer: timer.name, failure: undefined }
   }
 }
 
 /** A failure if a tick found no onTimer, or if one at a replica changed more than `local`. */
-export function checkTick({ timer, source }: Invocation, outcome: Outcome): Outcome {
+export function checkTick({ timer }: Invocation, outcome: Outcome): Outcome {
   if (timer === undefined || !outcome.ok) return outcome
-  if (!outcome.handlers.includes('onTimer') && parseStub(source) !== undefined) {
-    const message = `the timer "${timer.name}" is due, but this version of the class has no onTimer. Deploy one that has, or clear the timer in onUpgrade`
+  if (!outcome.handlers.includes('onTimer')) {
+    const message = `the timer "${timer.name}" is due, but this version of the code has no onTimer. Deploy one that has, or clear the timer in onUpgrade`
     return { ok: false, failure: { code: 'METHOD_UNKNOWN', message }, usage: outcome.usage }
   }
   const what = timer.on === 'replica' ? changedBy(outcome) : undefined

@@ -3,12 +3,14 @@
 
 import {
   CONNECTIONS_TABLE,
+  type Code,
   type Content,
   type Failure,
   jitterOf,
   type Key,
   type Millis,
   missedBy,
+  parseStub,
   type Sibling,
   TIMER_EVERY_MS,
   TIMER_NAME_BYTES,
@@ -30,9 +32,6 @@ export interface TimerFacts {
   readonly options: ObjectsOptions
 }
 
-/** Maximum attempts for a timer that runs once, unless it belongs to an instance of a class. */
-const MAX_ATTEMPTS = 5
-
 /** Delay before the second attempt. It doubles with each further one. */
 const RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 300_000
@@ -53,67 +52,57 @@ export function applyTimerActions(
   return sorted([...byName.values()])
 }
 
+type Program = Pick<Code, 'source' | 'handlers'>
+
 /**
- * The timers of an object that is put: those that its onPut set. If onPut set and cleared none, an object that defines onTimer has the
- * timer `tick`, since otherwise its onTimer might never run.
- *
- * @param replaced the versions that the new code replaces
+ * Whether the code gets the default timer `tick`, which is Comet's periodic call of onTimer. Code that names
+ * setTimer anywhere in its text chooses its own times, and so does every instance of a class.
  */
+export function getsDefaultTimer({ source, handlers }: Program): boolean {
+  return handlers.includes('onTimer') && !/\bsetTimer\b/.test(source) && parseStub(source) === undefined
+}
+
+/** The timers of a new object. @param actions what its onPut has set and cleared */
 export function firstTimers(
-  { handlers, timers }: Pick<Succeeded, 'handlers' | 'timers'>,
-  replaced: readonly Pick<Content, 'code' | 'timers'>[],
+  code: Program,
+  actions: Succeeded['timers'],
   timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
-  const { selectEveryMs, timerEveryMs } = timerContext.options
-  const needsDefaultTimer =
-    timers === undefined &&
-    handlers.includes('onTimer') &&
-    !(handlers.includes('onPut') && hadOwnTimers(replaced))
-  const tick: TimerAction = { type: 'set', name: 'tick', every: timerEveryMs, on: 'primary' }
-  const defaults: Timer[] = needsDefaultTimer ? [{ ...timerOf(tick, timerContext), given: true }] : []
-  const selectTimer: TimerAction = { type: 'set', name: SELECT_TIMER, every: selectEveryMs, on: 'replica' }
-  const selects = handlers.includes(SELECT_HANDLER) ? [selectTimer] : []
-  return applyTimerActions(defaults, [...selects, ...(timers ?? [])], timerContext)
+  return upgradedTimers(code, actions, {}, timerContext)
 }
 
 /**
- * When code replaces an object, its onPut does not run, so it is unknown whether it sets timers. It is assumed to behave like the old
- * object's onPut: if that object had an onTimer and no timer `tick`, the new one has none either.
- */
-function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): boolean {
-  return (
-    replaced.some(({ code }) => code?.handlers.includes('onTimer')) &&
-    !replaced.some(({ timers }) => timers?.some(({ name }) => name === 'tick'))
-  )
-}
-
-/**
- * The timers of an object after a deploy. It keeps those that the new code can run. For a handler that the former code did
- * not have, it gets the timer that a new object would get. Timers that have failed are due at once.
+ * The timers of a version that gets new code. It keeps those that the code can run, and those that have failed
+ * are due at once. It gets a timer of Halley's only if the former code had no claim to it, so a cleared one
+ * stays cleared.
  *
  * An instance of a class keeps its timers even if the new code has no onTimer. They fail until a later version has one.
+ * @param actions what the onUpgrade has set and cleared
  */
 export function upgradedTimers(
-  { handlers, timers: actions }: Pick<Succeeded, 'handlers' | 'timers'>,
-  former: {
-    readonly timers: readonly Timer[] | undefined
-    readonly handlers: readonly string[]
-    readonly isInstance?: boolean
-  },
+  code: Program,
+  actions: Succeeded['timers'],
+  former: { readonly code?: Program | undefined; readonly timers?: readonly Timer[] | undefined },
   timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
-  const kept = (former.timers ?? [])
-    .filter(({ name }) =>
-      name === SELECT_TIMER
-        ? handlers.includes(SELECT_HANDLER)
-        : former.isInstance || handlers.includes('onTimer')
-    )
-    .map((timer) =>
-      timer.failures ? { ...timer, due: Math.min(timer.due, Math.floor(timerContext.now)) } : timer
-    )
-  const addedHandlers = handlers.filter((name) => !former.handlers.includes(name))
-  const { timers: defaults = [] } = firstTimers({ handlers: addedHandlers }, [], timerContext)
-  return applyTimerActions([...kept, ...defaults], actions, timerContext)
+  const { now, options } = timerContext
+  const selects = code.handlers.includes(SELECT_HANDLER)
+  const ticks = getsDefaultTimer(code)
+  const canRun = ({ name, given: isDefault }: Timer): boolean => {
+    if (name === SELECT_TIMER) return selects
+    return isDefault ? ticks : code.handlers.includes('onTimer') || parseStub(code.source) !== undefined
+  }
+  const timers = (former.timers ?? [])
+    .filter(canRun)
+    .map((timer) => (timer.failures ? { ...timer, due: Math.min(timer.due, Math.floor(now)) } : timer))
+  const periodic = (name: string, every: Millis, on: Timer['on']): Timer =>
+    timerOf({ type: 'set', name, every, on }, timerContext)
+  const hasTimers = timers.some(({ name }) => name !== SELECT_TIMER)
+  if (ticks && !hasTimers && !(former.code && getsDefaultTimer(former.code)))
+    timers.push({ ...periodic('tick', options.timerEveryMs, 'primary'), given: true })
+  if (selects && !former.code?.handlers.includes(SELECT_HANDLER))
+    timers.push(periodic(SELECT_TIMER, options.selectEveryMs, 'replica'))
+  return applyTimerActions(timers, actions, timerContext)
 }
 
 /** The timers after a tick of one of them has run. */
@@ -126,24 +115,14 @@ export function advance(timers: readonly Timer[] | undefined, { name, due, misse
   })
 }
 
-/**
- * The timers after a tick of one of them has failed. An instance of a class repeats it until it succeeds, because a deploy may fix the
- * class. Any other object tries a timer that runs once a few times, and skips the tick of a repeating one.
- */
-export function afterFailure(
-  timers: readonly Timer[] = [],
-  tick: Tick,
-  isInstance: boolean,
-  now: Millis
-): readonly Timer[] {
+/** The timers after a tick of one of them has failed. It is retried until it succeeds, because a deploy may fix the code. */
+export function afterFailure(timers: readonly Timer[] = [], tick: Tick, now: Millis): readonly Timer[] {
   const timer = timers.find(({ name }) => name === tick.name) as Timer
   const { every, failures = 0 } = timer
   const due = Math.round(now + retryPauseMs(backoffMs(failures, RETRY_MS)))
   const withRetry = (retry: Partial<Timer>): Timer[] =>
     timers.map((one) => (one === timer ? { ...timer, due, failures: failures + 1, ...retry } : one))
-  if (every === undefined)
-    return isInstance || failures + 1 < MAX_ATTEMPTS ? withRetry({}) : advance(timers, tick)
-  if (!isInstance) return advance(timers, tick)
+  if (every === undefined) return withRetry({})
   // `due` becomes the time of the retry, at the latest that of the next tick. `scheduled` keeps the failed tick's time, from which the schedule continues.
   const scheduled = tick.due
   return withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })

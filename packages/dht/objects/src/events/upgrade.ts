@@ -201,10 +201,11 @@ function nextRun(facts: EventFacts, { code, version }: Upgrade, at: number): Run
   if (isClass(code) && !isSameCode) return classUpgrade(facts, version, code, at)
   const outcome = facts.outcomes[at]
   if (outcome !== undefined) return { outcome, runs: 1 }
+  const hasProperties = propertiesOf({ state }) !== undefined
+  // The sandbox lays `state` over the code's initial data, so `this` begins as it would without an onUpgrade.
   if (code.handlers.includes('onUpgrade') && !isSameCode)
-    return { next: invoke(facts, code, 'upgrade', { incoming: state }) }
-  if (former === undefined && propertiesOf({ state }) === undefined)
-    return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
+    return { next: invoke(facts, code, 'upgrade', { incoming: state, ...(hasProperties && { state }) }) }
+  if (former === undefined && !hasProperties) return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
   return { next: invoke(facts, code, 'load', { state }) }
 }
 

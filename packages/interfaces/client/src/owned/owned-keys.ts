@@ -38,7 +38,7 @@ import { fromJson, toJson, type Value } from '../values.ts'
 import { Cipher, Signatures, sign, type UnsignedEntry } from './cryptography.ts'
 import { readFrom, type Shown, type Verified, watchAt } from './gateways.ts'
 import { History, type Memory, missingIn, type Seen } from './memory.ts'
-import { areRules, highestFloor, nextRules } from './rules.ts'
+import { changedRules, highestFloor, nextRules, type RuleChanges } from './rules.ts'
 import type { EntrySource } from './source.ts'
 
 export interface OwnedKeysOptions {
@@ -212,25 +212,26 @@ export class OwnedKeys {
     return this.#inTurn(key, () => this.#write(key, options, async () => ({ kind: 'deleted', body: '' })))
   }
 
-  /** The owner replaces the rules. Entries that the new ones do not permit are removed. */
-  share(key: string, rules: Rules, { signal }: Pick<OwnedWatchOptions, 'signal'> = {}): Promise<OwnedWrite> {
+  /** The owner changes the settings that it names, and `null` clears one. Entries that the rules then do not permit are removed. */
+  share(
+    key: string,
+    changes: RuleChanges,
+    { signal }: Pick<OwnedWatchOptions, 'signal'> = {}
+  ): Promise<OwnedWrite> {
     return this.#inTurn(key, async () => {
       // Bans that do not fit into one set of rules take several.
       const applied = new Set<string>()
       let isComplete = true
+      let rules: Rules | undefined
       const contentOf = async ({ author }: Pick<SignedEntry, 'author'>): Promise<Content> => {
         if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
-        if (!areRules(rules))
-          throw new HalleyError(
-            'REQUEST_INVALID',
-            'rules have `writers` and `banned`, which are lists of user ids, `validator`, which is source code, and `guestBytes`, a whole number'
-          )
         // Only the rules have to be current: the owner must be able to revoke a writer whose entries are missing.
         const seen = this.#history.of(key).rules ?? 0
         const { entries } = await this.#verify(key, await this.#source.read(key, { everyHome: true, signal }))
         const replaced = entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
         if (replaced < seen) throw steppedBack()
         const seq = Math.max(Math.floor(wallMs()), replaced + 1)
+        rules ??= changedRules(entries, changes)
         const next = nextRules(rules, seq, entries, applied)
         for (const user of next.rules.banned ?? []) applied.add(user)
         isComplete = next.isComplete

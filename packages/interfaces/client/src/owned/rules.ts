@@ -16,12 +16,14 @@ import {
   bytesOfText,
   ENTRY_BODY_BYTES,
   parseRules,
+  plainRules,
   type Rules,
   rulesOf,
   type SignedEntry,
   type SignedRules,
   signedRules
 } from '@halley/model/entries'
+import { HalleyError } from '../errors.ts'
 
 /**
  * A floor is raised above an entry whose author's clock is up to this far ahead. Entries that are further ahead are ignored, because one
@@ -35,12 +37,33 @@ const USERS = 200
 /** The size of a user's id in a JSON array, with its quotes and its comma. */
 const BAN_BYTES = 46
 
-/** Whether the caller's argument has the shape of rules. */
-export function areRules(rules: Rules): boolean {
-  if (typeof rules !== 'object' || rules === null || Array.isArray(rules)) return false
-  const { guestBytes = 0, ...others } = rules
+/** The settings that `share` changes. One that is left out stays as it is, and `null` clears one. */
+export type RuleChanges = { readonly [Name in keyof Rules]?: Rules[Name] | null | undefined }
+
+/** The rules of these entries, with the caller's changes. @throws HalleyError REQUEST_INVALID */
+export function changedRules(entries: readonly SignedEntry[], changes: RuleChanges): Rules {
+  const named = Object.entries(changes ?? {}).filter(([, value]) => value !== undefined)
+  const all = Object.entries({ ...plainRules(rulesOf(entries)), ...Object.fromEntries(named) })
+  const rules: Rules = Object.fromEntries(all.filter(([, value]) => value !== null))
+  if (named.length === 0 || !named.every(([name]) => SETTINGS.includes(name)) || !areRules(rules))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'share changes `writers` or `banned`, which are lists of user ids, `validator`, which is source code, or `guestBytes`, a whole number. What it does not name stays; to clear a setting, pass null, as in { writers: null, validator: null }'
+    )
+  // The limit is stored in the validator, so a later validator would not find it.
+  if (rules.guestBytes !== undefined && rules.validator === undefined && changes.validator !== null)
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'the key has no guests to limit: pass `guestBytes` with a `validator`'
+    )
+  return rules
+}
+
+const SETTINGS = ['writers', 'banned', 'validator', 'guestBytes']
+
+function areRules({ guestBytes = 0, ...others }: Rules): boolean {
   // JSON would silently drop a validator that is a function.
-  const hasValidValidator = typeof rules.validator !== 'function' && rules.validator !== ''
+  const hasValidValidator = typeof others.validator !== 'function' && others.validator !== ''
   return (
     hasValidValidator &&
     Number.isSafeInteger(guestBytes) &&

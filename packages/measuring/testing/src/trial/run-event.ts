@@ -17,6 +17,7 @@ import {
   HIGHEST_OBJECT_LIMITS,
   isBundle,
   isLargeCode,
+  isPlainObject,
   loweredSandboxLimits,
   lowerLimits,
   OBJECT_LIMITS,
@@ -130,8 +131,9 @@ export async function runEvent(
   if (event === 'upgrade') {
     // Without onUpgrade, the new code simply loads the former state.
     const { previous = {} } = trial
+    const kept = isPlainObject(previous) ? { state: { ...(state as PlainObject), ...previous } } : given
     return loaded.outcome.handlers.includes('onUpgrade')
-      ? invoke({ ...given, event: { ...eventOf(event, trial, payload), incoming: previous } })
+      ? invoke({ ...kept, event: { ...eventOf(event, trial, payload), incoming: previous } })
       : invoke({ state: previous, event: eventOf('load', trial, undefined) })
   }
   if (event !== 'merge') return invoke({ state: initial, event: eventOf(event, trial, payload) })

@@ -135,9 +135,13 @@ export class Seeds {
     const loaded = await run({ event: 'get', state, payload: encodeValue([]) })
     if (!loaded.ok) throw errorOf(loaded.failure)
 
-    const { handlers, timers = [], declaration } = created
+    const { handlers, timers, declaration } = created
     const value = declaration ? checked(() => withCrdtFields(declaration, state, record.ordered, now)) : given
-    const first = firstTimers({ handlers, timers }, [], { key, now, options: OBJECTS_DEFAULTS })
+    const first = firstTimers({ source: stubOf(target), handlers }, timers, {
+      key,
+      now,
+      options: OBJECTS_DEFAULTS
+    })
     const rows = rowsOf(created)
     return {
       versions: [{ ...first, ...seed, value, code: stubOf(target), handlers }],
