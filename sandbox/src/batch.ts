@@ -4,7 +4,7 @@
 //        └───────► one job on a worker for all that are left (machine/in-turn.ts) ──► outcomes ──┘
 //
 // An attempt runs an event within small limits. If it exceeds them, it is discarded, and a worker runs the event. The batch ends early after BATCH.steps,
-// after an event that creates or replaces the object (the decision `accept`) or deletes it, and at an event that awaits the host.
+// after an event that creates or deletes the object, and at an event that awaits the host.
 //
 // The state is never decoded into a JavaScript value. It passes from event to event as a "message", which is an array in QuickJS's binary format
 // (values/format.ts). The machine (machine/machine.ts) also translates it to CBOR (translation/). Only a state that the translation does not support, or
@@ -23,7 +23,7 @@ import type {
 import { BATCH, MAXIMAL_LIMITS, type RunLimits } from './limits.ts'
 import type { Bounds } from './machine/bounds.ts'
 import { messageAt, NO_STATE } from './machine/frame.ts'
-import { workOf } from './machine/in-turn.ts'
+import { endsBatch, workOf } from './machine/in-turn.ts'
 import type { EventRequest, MachineReply, MachineRequest } from './machine/outcome.ts'
 import type { Attempts } from './pool/attempts.ts'
 import type { Executor, WorkerId } from './pool/job.ts'
@@ -211,7 +211,7 @@ export class BatchRun implements PlannedJob {
       this.#state = outcome.stored
     }
     if (outcome.localChanged) this.#local = outcome.local
-    this.#isOver = outcome.decision === 'accept' || outcome.actions.some(isDeletion)
+    this.#isOver = endsBatch(request.type, outcome.decision) || outcome.actions.some(isDeletion)
     return true
   }
 

@@ -149,7 +149,7 @@ test('replies arrive as they were sent, and names of handlers are sent once', (c
   const handlers = ['onGet']
   const success = (frame: Uint8Array | undefined): MachineReply => ({
     ok: true,
-    decision: 'accept',
+    decision: 'keep',
     frame,
     stored: frame && Uint8Array.of(0xa0),
     stateChanged: true,

@@ -36,7 +36,7 @@ export interface ClusterOptions extends Partial<NodeOptions> {
 
 const UNCHANGED: Outcome = {
   ok: true,
-  decision: 'accept',
+  decision: 'keep',
   state: encodeValue({}),
   stateChanged: false,
   local: encodeValue({}),

@@ -20,9 +20,8 @@ export interface Running {
   readonly event: Uint8Array
   /** The encoded network coordinates of the caller and of the node. The handler fetches them on demand. */
   readonly coordinates: Uint8Array
-  /** Pointers to the handler's `this`, its first argument and its return value. */
+  /** Pointers to the handler's `this` and its return value. */
   readonly self: Pointer
-  readonly first: Pointer
   readonly result: Pointer
   /** The indices of the heap words that make up the state (footprint.ts), if known. */
   readonly words: Int32Array | undefined

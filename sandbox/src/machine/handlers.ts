@@ -2,20 +2,17 @@
 import { type Interpreter, type Pointer, same } from './interpreter.ts'
 import type { Decision, EventType } from './outcome.ts'
 
-/**
- * The handler of each event, and the decision when the object lacks it. `accept`: the event succeeds, and in an update the incoming object is stored.
- * `keep`: the stored one stays.
- */
+/** The handler of each event, and the decision when the object lacks it. */
 export const EVENTS: Readonly<Record<EventType, { handler?: string; otherwise: Decision }>> = {
-  load: { otherwise: 'accept' },
-  put: { handler: 'onPut', otherwise: 'accept' },
-  update: { handler: 'onUpdate', otherwise: 'accept' },
+  load: { otherwise: 'keep' },
+  put: { handler: 'onPut', otherwise: 'keep' },
+  update: { handler: 'onUpdate', otherwise: 'refuse' },
   get: { handler: 'onGet', otherwise: 'keep' },
   timer: { handler: 'onTimer', otherwise: 'keep' },
   merge: { handler: 'onMerge', otherwise: 'keep' },
-  delete: { handler: 'onDelete', otherwise: 'accept' },
+  delete: { handler: 'onDelete', otherwise: 'keep' },
   select: { handler: 'selectReplicas', otherwise: 'keep' },
-  upgrade: { handler: 'onUpgrade', otherwise: 'accept' },
+  upgrade: { handler: 'onUpgrade', otherwise: 'keep' },
   message: { handler: 'onMessage', otherwise: 'keep' },
   answer: { handler: 'onAnswer', otherwise: 'keep' },
   validate: { handler: 'onValidate', otherwise: 'refuse' }
@@ -41,16 +38,15 @@ export interface HandlerResult {
 }
 
 /**
- * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. `self` and `first` are the
- * handler's `this` and first argument.
+ * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. `self` is the handler's `this`.
  */
 export function interpretResult(
   interpreter: Interpreter,
   type: EventType,
-  { self, first }: { readonly self: Pointer; readonly first: Pointer },
+  { self }: { readonly self: Pointer },
   answer: Pointer
 ): HandlerResult {
-  const { undefinedValue: nothing, nullValue, falseValue } = interpreter
+  const { undefinedValue: nothing, nullValue, trueValue } = interpreter
   const isUndefined = same(interpreter, answer, nothing)
   const isNull = same(interpreter, answer, nullValue)
   switch (type) {
@@ -65,14 +61,13 @@ export function interpretResult(
     case 'answer':
       return { decision: 'keep', state: self, reply: nothing }
     case 'delete':
-      if (same(interpreter, answer, falseValue)) return { decision: 'refuse', state: self, reply: nothing }
-      return { decision: 'accept', state: self, reply: nothing }
-    case 'update':
-      if (isNull) return { decision: 'refuse', state: self, reply: nothing }
-      if (same(interpreter, answer, first)) return { decision: 'accept', state: first, reply: nothing }
-      return { decision: 'keep', state: isUndefined ? self : answer, reply: nothing }
+      return {
+        decision: same(interpreter, answer, trueValue) ? 'keep' : 'refuse',
+        state: self,
+        reply: nothing
+      }
     default:
       if (isNull && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
-      return { decision: 'accept', state: isUndefined ? self : answer, reply: nothing }
+      return { decision: 'keep', state: isUndefined ? self : answer, reply: nothing }
   }
 }

@@ -3,7 +3,8 @@
 import { BATCH, SHORT_RUN } from '../limits.ts'
 import type { RowChannel } from '../rows.ts'
 import { joinMessages, NO_BYTES, splitMessages, withState } from './frame.ts'
-import type { MachineReply, MachineRequest, Usage } from './outcome.ts'
+import { CREATING_EVENTS } from './handlers.ts'
+import type { Decision, MachineReply, MachineRequest, RequestType, Usage } from './outcome.ts'
 
 /** What an event has cost in steps, with the sandbox's own work for its input and output. */
 export function workOf({ steps, instructions, loading = 0 }: Usage, frameBytes: number): number {
@@ -48,13 +49,16 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
     // The job ends if the next event would need more than a translated state. Only the caller's thread can pass on `local` or written rows.
     const isStateKnown = !reply.stateChanged || reply.stored !== undefined
     hasWritten ||= (reply.rows?.writes.length ?? 0) > 0
-    if (!isStateKnown || reply.localChanged || hasWritten || ENDING.has(reply.decision)) break
+    const isLast = reply.decision === 'wait' || endsBatch(request.type, reply.decision)
+    if (!isStateKnown || reply.localChanged || hasWritten || isLast) break
   }
   return { ...replies[0]!, following: replies.slice(1) }
 }
 
-/** The decisions that end a job: the object was created, replaced or deleted, or its handler is suspended. */
-const ENDING: ReadonlySet<string> = new Set(['accept', 'wait'])
+/** Whether the event has created or deleted the object. */
+export function endsBatch(type: RequestType, decision: Decision): boolean {
+  return decision === 'keep' && (type === 'delete' || CREATING_EVENTS.has(type))
+}
 
 /** Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that a later event has replaced. */
 function withoutMessage(reply: MachineReply): MachineReply {

@@ -33,6 +33,7 @@ export interface Interpreter {
   readonly undefinedValue: Pointer
   readonly nullValue: Pointer
   readonly falseValue: Pointer
+  readonly trueValue: Pointer
   /** Room for the pointers to a call's arguments. */
   readonly argumentsAt: number
   /** The address of Math.random's state. */
@@ -78,6 +79,7 @@ export function setUp(instance: Instance): Interpreter {
     undefinedValue: native.undefinedValue(),
     nullValue: native.nullValue(),
     falseValue: native.falseValue(),
+    trueValue: native.trueValue(),
     argumentsAt: native.malloc(64),
     randomAt: find(instance, context, [1_000 * knownMs, 0], 'the state of Math.random'),
     collectAt: find(instance, runtime, [256 * 1024], 'the threshold of the garbage collector'),

@@ -220,7 +220,6 @@ export class Machine {
       event,
       coordinates,
       self: ready.self,
-      first: ready.first,
       result: 0,
       words: ready.words,
       outstanding: NONE,
@@ -444,7 +443,7 @@ function withoutHandler(type: EventType, object: Uint8Array, event: Uint8Array):
   const output = CREATING_EVENTS.has(type)
     ? joinMessages(stateIn(object), emptyOutput(event), NO_BYTES)
     : undefined
-  const part = partOf(EVENTS[type].otherwise, output, output !== undefined || type === 'update')
+  const part = partOf(EVENTS[type].otherwise, output, output !== undefined)
   part.repeatable = true
   return part
 }

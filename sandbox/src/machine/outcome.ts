@@ -135,12 +135,8 @@ export interface Usage {
 /** The deterministic part of the usage. */
 export type Used = Pick<Usage, 'instructions' | 'steps' | 'memory'>
 
-/**
- * - `accept`: the event succeeds. In an update, the incoming object replaces the stored one.
- * - `keep`: the stored object stays, with whatever its handler has changed in `this`.
- * - `refuse`: nothing changes.
- */
-export type Decision = 'accept' | 'keep' | 'refuse'
+/** `keep`: the event takes effect, with whatever its handler has changed. `refuse`: nothing changes. */
+export type Decision = 'keep' | 'refuse'
 
 /** `resume` continues a suspended handler. `drop` discards one. */
 export type RequestType = EventType | 'resume' | 'drop'

@@ -36,15 +36,11 @@ export function results(
   untouched: boolean
 ): Part {
   const { bootstrap } = interpreter
-  const { request, object, event, journal } = running
+  const { object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
-  // An update may replace the object with a plain value, which can be of any type.
-  const replaced = request.type === 'update' && decision === 'accept'
   const changed =
-    refused || untouched
-      ? NO_BYTES
-      : writer.state(call(interpreter, bootstrap.wrap, [state]), object, replaced)
+    refused || untouched ? NO_BYTES : writer.state(call(interpreter, bootstrap.wrap, [state]), object)
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
   const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
   const part = partOf(decision, frame, changed.length > 0)
@@ -115,7 +111,7 @@ class Writer {
   }
 
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
-  state(state: Pointer, object: Uint8Array, ofAnyKind: boolean): Uint8Array {
+  state(state: Pointer, object: Uint8Array): Uint8Array {
     // An instance may have the same bytes as the plain object that it has replaced, so losses are checked first.
     const bytes = this.#withoutLosses(state, this.#serialised(state, STATE_NAMES), STATE)
     const created = CREATING_EVENTS.has(this.#running.request.type)
@@ -130,7 +126,7 @@ class Writer {
       this.stored = translated.cbor
       return translated.message
     }
-    this.#checked(state, bytes, STATE_NAMES, ofAnyKind)
+    this.#checked(state, bytes, STATE_NAMES)
     try {
       return created || stateChanged(object, bytes) ? bytes : NO_BYTES
     } catch (error) {
@@ -155,10 +151,10 @@ class Writer {
     )
   }
 
-  #checked(items: Pointer, bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
+  #checked(items: Pointer, bytes: Uint8Array, names: readonly string[]): Outline {
     const found = outline(bytes) ?? refuse(this.#interpreter, this.#meter, items, bytes, names)
     const { first } = found
-    if (!ofAnyKind && first !== undefined && first.tag !== TAG.object)
+    if (first !== undefined && first.tag !== TAG.object)
       throw new InvocationFailure(invalidValue(`${names[0]} is not a plain object`))
     refuseOversize(found, names, this.#running.request.limits, this.#interpreter.instance)
     return found

@@ -28,7 +28,7 @@ const NUMBERS = Object.keys(REPLY).length
 /** A reply's verdict: a decision's index in DECISIONS, or this. */
 const FAILED = -1
 
-const DECISIONS: readonly (Decision | 'wait')[] = ['accept', 'keep', 'refuse', 'wait']
+const DECISIONS: readonly (Decision | 'wait')[] = ['keep', 'refuse', 'wait']
 
 /** Flags of a reply: what changed, and whether the run is repeatable. */
 const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8 } as const

@@ -26,6 +26,7 @@ const EXPORTS = {
   undefinedValue: 'E',
   nullValue: 'F',
   falseValue: 'G',
+  trueValue: 'H',
   evaluate: 'pa',
   call: 'ma',
   resolveException: 'na',

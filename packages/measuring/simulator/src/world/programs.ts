@@ -60,7 +60,7 @@ interface Event {
 interface Result {
   /** Later replies to earlier callers. */
   readonly replies?: Extract<Outcome, { stateChanged: boolean }>['replies']
-  readonly decision?: 'accept' | 'keep' | 'refuse'
+  readonly decision?: 'keep' | 'refuse'
   readonly state?: Properties
   readonly local?: Properties
   readonly reply?: Value
@@ -96,17 +96,16 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     }
   },
   /** A put adds its items to those that are there. */
-  set: { onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }) },
+  set: { onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }) },
   /** A set that merges its concurrent versions: Dynamo's shopping cart. */
   cart: {
-    onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }),
+    onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({ state: union(siblings) })
   },
   /** A cart that counts in `runs` how often each call has changed it. `last` is the call that made the version. */
   ledger: {
     onPut: ({ state }) => ({ state: recordRun(state, texts(state.items)[0]) }),
     onUpdate: ({ state, incoming }) => ({
-      decision: 'keep',
       state: recordRun(union([state, incoming]), texts(incoming.items)[0])
     }),
     onGet: ({ state, payload }) =>
@@ -121,7 +120,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Refuses to be changed. */
   stubborn: { onUpdate: () => ({ decision: 'refuse' }) },
   /** Refuses to be deleted, unless the request carries the password. */
-  veto: { onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'accept' : 'refuse' }) },
+  veto: { onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'keep' : 'refuse' }) },
   /** A counter that sends a lookup before it counts. */
   slow: {
     onGet: ({ key, results, state }) =>
@@ -168,7 +167,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
         { type: 'set', name: 'pulse', after: 1_500, every: BEAT_MS, on: 'replica' }
       ]
     }),
-    onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }),
+    onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({
       state: { ...union(siblings), ticks: sorted(siblings.flatMap((state) => numbers(state.ticks))) }
     }),
@@ -185,7 +184,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
    * the next choice drops again.
    */
   spreader: {
-    onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }),
+    onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({ state: union(siblings) }),
     onGet: ({ key, results: [found, given], state }) => {
       if (found === undefined) return { asks: { type: 'lookup', key } }
@@ -221,7 +220,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       const timers = own.map((name) => ({ type: 'set', name, after: LEASE_MS, on: 'primary' }) as const)
       return { state: { ...state, own }, timers }
     },
-    onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }),
+    onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings, rivals }) => {
       const own = siblings.flatMap((state) => (rivals.includes(state) ? [] : texts(state.own)))
       return { state: { ...union(siblings), own: [...new Set(own)].sort() } }

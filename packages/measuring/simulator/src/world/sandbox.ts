@@ -141,9 +141,6 @@ const HANDLERS = {
   load: ''
 } as const
 
-/** Events after which the object stays as it was, unless the handler says otherwise. */
-const KEEPING: ReadonlySet<string> = new Set(['get', 'timer', 'select', 'message', 'answer'])
-
 /** The stand-in for the sandbox. It runs the program and passes on its outcome at once. */
 export const handleAtOnce: Handle = (_, asked, yielded, behind) => {
   const outcome = 'chain' in asked ? resumeProgram(asked) : runProgram(asked, [])
@@ -210,7 +207,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
   if (result.fails !== undefined) return failed(result.fails, 'the handler failed, as it always does')
   return {
     ok: true,
-    decision: result.decision ?? (KEEPING.has(invocation.event) ? 'keep' : 'accept'),
+    decision: result.decision ?? 'keep',
     state: encodeValue(result.state ?? state),
     stateChanged: result.state !== undefined,
     local: encodeValue(result.local ?? local),

@@ -64,8 +64,7 @@ const EVENTS: Readonly<
 const INPUT_EXAMPLES: Record<string, string> = { merge: '[{"n": 1}, {"n": 2}]', update: '{"add": 2}' }
 
 const DECISIONS: Readonly<Record<string, string>> = {
-  accept: 'The object accepts the request.',
-  keep: 'The existing object is kept.',
+  keep: 'The object accepts the request.',
   refuse: 'The object refuses the request, and nothing changes.'
 }
 

@@ -96,8 +96,7 @@ function withoutOrigin(message: string, { file, line, column }: Readonly<Record<
 }
 
 const MEANINGS = {
-  accept: 'the put, the upgrade, the merge or the deletion is carried out',
-  keep: 'the object stays, with the state below',
+  keep: 'the event takes effect',
   refuse: 'nothing changes, and the client gets an error'
 } as const
 
