@@ -89,7 +89,7 @@ export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   readonly signature?: string
   /** What to store; with `code`, properties that override those of the module's state. */
   readonly value?: T
-  /** From an earlier answer: the versions that this put supersedes. */
+  /** From an earlier answer, also one that found nothing: the put replaces only the values that it showed. Default: the put replaces all. */
   readonly context?: string
   /** Copies of the object, at most 20. Default: the node's N. */
   readonly n?: number
@@ -103,7 +103,7 @@ export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   readonly pin?: string
   /** As for a get: the put fails if the object has another owner, or does not exist. */
   readonly ownedBy?: string
-  /** Only change an existing object. If there is none, the error is NOT_FOUND. */
+  /** The value is for an existing object. Only so does it reach an `onUpdate`. If there is no object, the error is NOT_FOUND. */
   readonly update?: boolean
   /** Only create a new object: the same as `ifNoneMatch: '*'`. */
   readonly ifAbsent?: boolean
@@ -268,8 +268,6 @@ export interface WriteResult extends Answer {
   readonly value?: Value
   /** For a put: SHA-256 of the code that the object has now. Absent if it has none. */
   readonly code?: string
-  /** For a put with code: the object did not take the code, and still runs its former code. */
-  readonly codeKept?: true
   /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
   readonly ttlIgnored?: true
   /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */

@@ -96,7 +96,7 @@ export interface PutRequest extends Extensible {
   /** The signature of an operator who vouches for the code. */
   readonly signature?: string
   readonly value?: EncodedValue
-  /** The context of an earlier get or put: this put supersedes the versions that it knows. Without it the put supersedes none. */
+  /** The context of an earlier get or put: this put supersedes the plain values that it knows. Without it the put supersedes them all. */
   readonly context?: VersionVector
   readonly quorum?: Quorum
   readonly expiresAt?: Millis
@@ -110,7 +110,7 @@ export interface PutRequest extends Extensible {
   readonly ownedBy?: string
   /** The signature with which the owner creates the object, or deploys to it. */
   readonly claim?: OwnerClaim
-  /** Only change an existing object; do not create one. */
+  /** The value is for an existing object, and for its onUpdate if it has code. */
   readonly update?: true
   readonly conditions?: Conditions
   /**
@@ -128,6 +128,11 @@ export interface PutRequest extends Extensible {
  * - `rehearse`: a dry run of `deploy`: nothing is written, and the answer has the new state
  */
 export type PutMode = 'set' | 'deploy' | 'rehearse'
+
+/** Whether the put replaces a plain value that its client has not seen. With a context, even an empty one, it would add a sibling. */
+export function replacesUnseen({ over, context }: PutRequest): boolean {
+  return over === 'set' || (over === undefined && context === undefined)
+}
 
 export interface GetRequest extends Extensible {
   readonly op: 'get'

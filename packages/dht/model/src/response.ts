@@ -122,8 +122,6 @@ export interface WriteResponse extends SuccessResponse {
   readonly value?: EncodedValue
   /** For a put: the hash of the code that the latest version has now. Absent if it has none. */
   readonly code?: string
-  /** For a put with code: no version has taken the code. */
-  readonly codeKept?: true
   /** For a put with a lifetime: no version has taken it. */
   readonly ttlIgnored?: true
   /** For a put with code: the likely mistakes that its effect shows. */

@@ -133,11 +133,10 @@ export type TimerAction =
 /**
  * What a handler's return value means for the request.
  *
- * - `refuse`: the request fails, and nothing changes. onPut, onUpdate or onUpgrade returned null, or onDelete returned false.
- * - `accept`: the request takes effect. For onUpdate: it returned the incoming object, which replaces this one.
- * - `keep`: this object stays, with the handler's changes. Any other result of onUpdate; always for onGet, onTimer and selectReplicas.
+ * - `refuse`: the request fails, and nothing changes. onPut, onUpdate or onUpgrade returned null, or onDelete did not return true.
+ * - `keep`: the event takes effect, with the handler's changes.
  */
-export type Decision = 'accept' | 'keep' | 'refuse'
+export type Decision = 'keep' | 'refuse'
 
 /** comet.reply: an answer to a waiting client, of an earlier event or of this one. */
 export interface LateReply {

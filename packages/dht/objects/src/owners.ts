@@ -152,12 +152,6 @@ export function creationRefusal({ request, record }: EventFacts): Failure | unde
   return record.siblings.some(isUsed) ? OUTDATED : undefined
 }
 
-/** Why a put may not replace these versions, or add one beside them. */
-export function replacementRefusal(versions: readonly Sibling[]): Failure | undefined {
-  const ownership = versions.findLast(hasOwner)?.ownership
-  return ownership && notOwner(ownership, 'replace the object, by a deploy')
-}
-
 /** @param action what only the owner can do */
 export function notOwner(ownership: Ownership, action: string): Failure {
   const owner = holderOf(ownership)

@@ -260,11 +260,15 @@ export function nextStage<C extends EventFacts>(
 }
 
 /** The step that fails a request because the handler has refused it. */
-export function refused(handler: string, details: Failure['details'] = {}): Step {
-  const how =
-    handler === 'onPut' ? ' by returning null. To give a reason, it can throw a Refusal instead' : ''
-  const message = `the object refused: its ${handler} said no${how}`
-  return { do: 'fail', failure: { code: 'REFUSED', message, details: { handler, ...details } } }
+export function refused(handler: keyof typeof HOW_REFUSED): Step {
+  const message = `the object refused: its ${handler} said no${HOW_REFUSED[handler]}`
+  return { do: 'fail', failure: { code: 'REFUSED', message, details: { handler } } }
+}
+
+const HOW_REFUSED = {
+  onPut: ' by returning null. To give a reason, it can throw a Refusal instead',
+  onUpdate: '',
+  onDelete: '. It permits a delete only by returning true'
 }
 
 /** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */

@@ -21,6 +21,7 @@ import {
   type PutRequest,
   type ReadObject,
   type ReadScope,
+  replacesUnseen,
   type SeenRead,
   type Sibling,
   type Usage,
@@ -252,23 +253,16 @@ export function responseOf(
     ...(signed === undefined ? {} : { signed }),
     ...(value === undefined ? {} : { value }),
     ...(ttlIgnored && { ttlIgnored }),
-    ...(request.op === 'put' ? describeVersions(record, request, facts?.now ?? 0) : {})
+    ...(request.op === 'put' ? describeVersions(record, facts?.now ?? 0) : {})
   }
 }
 
 /** The object's code and concurrent versions after a put, for the response. */
-function describeVersions(
-  record: ObjectRecord,
-  { code, over }: PutRequest,
-  now: Millis
-): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
+function describeVersions(record: ObjectRecord, now: Millis): Pick<WriteResponse, 'code' | 'concurrent'> {
   const live = visibleSiblings(record, now)
   const currentHash = activeSiblings(record, now).at(-1)?.code?.hash
-  const isCodeRefused =
-    code !== undefined && over !== 'rehearse' && !live.some((version) => version.code?.source === code)
   return {
     ...(currentHash === undefined ? {} : { code: currentHash }),
-    ...(isCodeRefused ? { codeKept: true } : {}),
     ...(live.length > 1 ? { concurrent: live.map(({ dot }) => dot) } : {})
   }
 }
@@ -299,15 +293,16 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
 }
 
 function scopeOfPut(request: PutRequest, everyone: boolean): ReadScope {
-  const { over, pin, update, quorum } = request
+  const { pin, update, quorum, restored } = request
   const conditions = conditionsOf(request)
-  const isPlainSet = over === 'set' && (conditions?.match ?? conditions?.noneMatch ?? pin) === undefined
-  const maybeNew = update !== true && (conditions === undefined || isPlainSet)
+  const isUnconditional = (conditions?.match ?? conditions?.noneMatch ?? pin ?? restored) === undefined
+  const replaces = isUnconditional && replacesUnseen(request)
+  const maybeNew = update !== true && (conditions === undefined || replaces)
   const scope =
     quorum === undefined
       ? { everyone, maybeNew, narrow: !isBackground(request) }
       : { everyone, maybeNew, quorum }
-  return isPlainSet ? { ...scope, replaces: true } : scope
+  return replaces ? { ...scope, replaces } : scope
 }
 
 /**

@@ -228,7 +228,7 @@ function outcomeOf([decision, ...words]: string[], invocation: Invocation | unde
   const local = named('local')
   return {
     ok: true,
-    decision: decision as 'accept',
+    decision: decision as 'keep',
     state: state === undefined ? (invocation?.state ?? encodeValue({})) : encodeValue(state),
     stateChanged: state !== undefined && decision === 'keep',
     local: local ?? invocation?.local ?? encodeValue({}),

@@ -74,7 +74,7 @@ function outcomeOf(invocation: Invocation, handler: Handler): Outcome {
   if (typeof did === 'string') return { ok: false, failure: { code: did, message: '' }, usage: NO_USAGE }
   return {
     ok: true,
-    decision: invocation.event === 'put' || invocation.event === 'load' ? 'accept' : 'keep',
+    decision: 'keep',
     state: invocation.state ?? encodeValue('new'),
     stateChanged: did.state !== undefined,
     local: invocation.local ?? encodeValue({}),
@@ -301,7 +301,7 @@ describe('timers that handlers set', () => {
 
   it('start afresh with new code', () => {
     const there = timed('{a1} a1=x!update', [timer('old', 5_000, 300)])
-    const edit = made(round(put, there, ({ event }) => (event === 'update' ? { decision: 'accept' } : {})))
+    const edit = made(round(put, there, ({ event }) => (event === 'update' ? { decision: 'keep' } : {})))
     assert.match(dues(edit), /^tick \d+$/)
   })
 

@@ -128,7 +128,7 @@ function outcome(how: number): Outcome {
   if (how < 2) return { ok: false, failure: { code: 'HANDLER_THREW', message: '' }, usage: NO_USAGE }
   return {
     ok: true,
-    decision: how < 4 ? 'refuse' : how < 7 ? 'keep' : 'accept',
+    decision: how < 4 ? 'refuse' : 'keep',
     state: encodeValue(`state ${how}`),
     stateChanged: how % 2 === 0,
     local: encodeValue({}),

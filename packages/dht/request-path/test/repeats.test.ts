@@ -161,7 +161,7 @@ describe('a retry at the same coordinator', () => {
 
 it('a retry does not get the refusal of a late attempt that the next coordinator has written', () => {
   const cluster = new Cluster('ABCD', {
-    handlers: ({ event }) => ({ decision: event === 'update' ? 'refuse' : 'accept', handlers: ['onUpdate'] })
+    handlers: ({ event }) => ({ decision: event === 'update' ? 'refuse' : 'keep', handlers: ['onUpdate'] })
   })
   const put = { op: 'put', key: 'k', code: 'written once' } as const
   const caller = (elapsedMs: number): Caller => ({ id: 'D', attempt: { id: 'one', scope: '', elapsedMs } })
@@ -178,7 +178,7 @@ describe('the retry of a refused write', () => {
 
   /** A has refused the first attempt. From then on, the handler accepts everything. */
   function refused() {
-    let decision: 'accept' | 'refuse' = 'accept'
+    let decision: 'keep' | 'refuse' = 'keep'
     const cluster = new Cluster('ABCD', { handlers: () => ({ decision, handlers: ['onUpdate'] }) })
     assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'moody' })), 'ok')
     cluster.rest(100)
@@ -191,7 +191,7 @@ describe('the retry of a refused write', () => {
     decision = 'refuse'
     const refusal = send('D')
     assert.ok(!refusal.ok && refusal.failure.code === 'REFUSED')
-    decision = 'accept'
+    decision = 'keep'
     return { cluster, send, refusal, inDoubt: { ok: false, failure: withUnknownOutcome(refusal.failure) } }
   }
 

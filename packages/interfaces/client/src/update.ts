@@ -40,7 +40,7 @@ export async function update<T>(
     if (textOf(value) === unchanged) return updated(value, read)
     try {
       const terms = found
-        ? { ...(await quorumFor(object, options)), ifMatch: context, ttl }
+        ? { ...(await quorumFor(object, options)), ifMatch: context, update: true, ttl }
         : { ifAbsent: true, ...(ttl !== 'keep' && { ttl }) }
       const written = await object.set(value, { ...others, ...terms })
       return updated(value, written)

@@ -14,7 +14,7 @@ export function upgrading(node: HalleyNode, code: string, report: (line: string)
       if (!hasCode(error, 'PIN_MISMATCH')) throw error
     }
     const why = await node.deploy(key, { code, update: true }).then(
-      ({ codeKept }) => codeKept && 'its onUpdate has kept the old code',
+      () => undefined,
       // The put that follows fails too if the swarm is new, and the keeper then creates it.
       (error: Error) => (hasCode(error, 'NOT_FOUND') ? undefined : error.message)
     )

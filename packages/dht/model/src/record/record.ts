@@ -24,7 +24,7 @@ import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
-import { whole } from '../wire/codecs.ts'
+import { hex, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { type Basis, creationTimeOf, HISTORY, type History, historyOf, nextHistory } from './history.ts'
@@ -95,7 +95,11 @@ export interface Content extends Extensible {
   readonly predecessors?: Predecessors
   /** With a history: when its first ancestor was written, if that is known. Only `applyEdits` sets it. */
   readonly createdAt?: Millis
+  /** A digest of the value that the object was put with, beside its code. It tells a repeated put from another one. */
+  readonly initial?: string
 }
+
+export const INITIAL_DIGITS = 16
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
 export const CONTENT_FIELDS = new TaggedFields<Content>({
@@ -105,7 +109,8 @@ export const CONTENT_FIELDS = new TaggedFields<Content>({
   history: { tag: 6, codec: HISTORY },
   upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE },
   predecessors: { tag: 8, codec: PREDECESSORS },
-  createdAt: { tag: 9, codec: whole() }
+  createdAt: { tag: 9, codec: whole() },
+  initial: { tag: 10, codec: hex(INITIAL_DIGITS) }
 })
 
 /** A version with the dot, or id, of the write that made it. */

@@ -177,23 +177,21 @@ const WRITTEN = {
   unsigned: 2,
   value: 4,
   code: 8,
-  codeKept: 16,
   concurrent: 32,
   ttlIgnored: 64,
   warnings: 128
 }
 
 /**
- * flags (signed, unsigned; neither if there was no signature; value, code, codeKept, concurrent, ttlIgnored, warnings) · number of dots · the dots · value · code
+ * flags (signed, unsigned; neither if there was no signature; value, code, unused, concurrent, ttlIgnored, warnings) · number of dots · the dots · value · code
  * (32 bytes) · number of concurrent versions · their dots · warnings
  */
 function writeWriteResponse(to: Writer, response: WriteResponse): void {
-  const { dots, signed, value, code, codeKept, concurrent, ttlIgnored, warnings } = response
+  const { dots, signed, value, code, concurrent, ttlIgnored, warnings } = response
   to.byte(
     (signed === undefined ? 0 : signed ? WRITTEN.signed : WRITTEN.unsigned) |
       (value === undefined ? 0 : WRITTEN.value) |
       (code === undefined ? 0 : WRITTEN.code) |
-      (codeKept ? WRITTEN.codeKept : 0) |
       (ttlIgnored ? WRITTEN.ttlIgnored : 0) |
       (warnings === undefined ? 0 : WRITTEN.warnings) |
       (concurrent === undefined ? 0 : WRITTEN.concurrent)
@@ -211,7 +209,6 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
   if (flags & WRITTEN.code) response.code = HASH.read(from, 'the code')
-  if (flags & WRITTEN.codeKept) response.codeKept = true
   if (flags & WRITTEN.ttlIgnored) response.ttlIgnored = true
   if (flags & WRITTEN.concurrent) response.concurrent = DOTS.read(from, 'versions')
   if (flags & WRITTEN.warnings) response.warnings = WRITE_WARNINGS.read(from, 'warnings')

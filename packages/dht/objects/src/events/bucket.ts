@@ -24,7 +24,7 @@ export function bucketPutStep(facts: EventFacts<PutRequest>): Step {
 function entryStep(facts: EventFacts<PutRequest>): Step {
   const { code: _, ...update } = facts.request
   if (update.pin === undefined || update.value === undefined) return putStep(facts)
-  if (facts.live.length > 0) return putStep({ ...facts, request: update })
+  if (facts.live.length > 0) return putStep({ ...facts, request: { ...update, update: true } })
   const created = putStep(facts)
   if (created.do !== 'commit') return created
   const [{ supersedes, content }] = created.edits as [Edit & { readonly content: Content }]

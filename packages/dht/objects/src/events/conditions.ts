@@ -1,7 +1,8 @@
 // Conditions of requests. They are checked before any handler runs, and if one does not hold, nothing is written.
 //
 // - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
-//   If-Match and If-None-Match. A deleted or expired object counts as absent. An owner's put implies `noneMatch: '*'`. Fails with PRECONDITION_FAILED.
+//   If-Match and If-None-Match. A deleted or expired object counts as absent. An owner's put implies `noneMatch: '*'`, unless it
+//   repeats the put that has created the object. Fails with PRECONDITION_FAILED.
 // - `pin`: the hash of the code that the object must have. Among rivals it has selected the object already (../rivals.ts). Fails with PIN_MISMATCH.
 // - The key of a topic's bucket names its code, and takes no other. Fails with REFUSED.
 
@@ -27,6 +28,7 @@ import {
 import { isPassedOver } from '../rivals.ts'
 import type { EventFacts } from '../step.ts'
 import { pinOf, type TurnRequest } from '../turn-request.ts'
+import { repetitionRefusal } from './repeated-put.ts'
 
 /** The failure if `match` or `noneMatch` does not hold. It says what was found. */
 export function preconditionFailure(facts: EventFacts): Failure | undefined {
@@ -38,13 +40,19 @@ export function preconditionFailure(facts: EventFacts): Failure | undefined {
     if (!matches(facts, match))
       return failureWithVersions(facts, 'the object is not as the given context has it')
   }
-  if (noneMatch !== undefined && matches(facts, noneMatch)) {
+  if (noneMatch !== undefined && matches(facts, noneMatch) && !isOwnersRepetition(facts)) {
     const advice = createsOwned(facts.request)
       ? ", and a put with an owner's key only creates one (a deploy gives it new code)"
       : ''
     return failureWithVersions(facts, `there is an object under this key already${advice}`)
   }
   return undefined
+}
+
+function isOwnersRepetition(facts: EventFacts): boolean {
+  const { request } = facts
+  if (request.op !== 'put' || request.conditions?.noneMatch !== undefined) return false
+  return repetitionRefusal({ ...facts, request }) === undefined
 }
 
 /** Whether the object exists, and is as one of the contexts has it. `*` matches any object. */

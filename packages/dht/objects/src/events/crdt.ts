@@ -16,7 +16,6 @@ import {
   hasCrdtFields,
   isOrdered,
   type Key,
-  type Millis,
   ModelError,
   mergedState,
   type ObjectLimits,
@@ -70,14 +69,13 @@ export function withRecordedChanges(
 }
 
 function recorded({ key, event, state: given, tracked, time }: Invocation, outcome: Succeeded): EncodedValue {
-  const { state, stateChanged, decision, declaration: declared, written } = outcome
+  const { state, stateChanged, declaration: declared, written } = outcome
   if (declared !== undefined) {
     const conformed = conformedState(declared, state)
     // The state of a load or an upgrade gets its bookkeeping once it is known which version it replaces.
     return event === 'put' && !isOrdered(key) ? createdState(declared, conformed, given, time) : conformed
   }
-  // An onUpdate that accepts the incoming object leaves that object's state.
-  if (tracked === undefined || (event === 'update' && decision === 'accept')) return state
+  if (tracked === undefined) return state
   if (!stateChanged) return tracked.state
   return event === 'merge' ? adjustedState(tracked, state) : writtenState(tracked, state, written, time)
 }
@@ -88,26 +86,6 @@ export function withUpgradedFields(key: Key, version: Sibling, outcome: Outcome)
   const { declaration, state } = outcome
   if (declaration === undefined) return outcome
   return withState(outcome, () => upgradedState(declaration, dated(version), hasCrdtFields(version), state))
-}
-
-/**
- * The outcome of loading the code of a put over a stored object, with the state that is to be stored.
- * @param replaced a version with the same code that the put replaces. The put then counts as a write to it, so a merge knows what the put has removed
- */
-export function withReplacedFields(
-  { key, now }: { readonly key: Key; readonly now: Millis },
-  loaded: Succeeded,
-  state: EncodedValue,
-  replaced: Sibling | undefined
-): Outcome {
-  const { declaration } = loaded
-  if (declaration === undefined || isOrdered(key)) return { ...loaded, state }
-  return withState(loaded, () => {
-    const plain = conformedState(declaration, state)
-    if (replaced === undefined || !declarationOfState(replaced.state))
-      return createdState(declaration, plain, plain, now)
-    return writtenState(dated(replaced), plain, undefined, now)
-  })
 }
 
 /** @param before a state that is too large already may keep its size */

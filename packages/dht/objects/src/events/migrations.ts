@@ -15,7 +15,7 @@ import {
 /** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
 export function withProgressKept({ event, source, state, timer }: Invocation, outcome: Outcome): Outcome {
   if (!outcome.ok || state === undefined || event === 'upgrade') return outcome
-  // The state that onUpdate keeps could have a progress from the put. If onUpdate accepts the put instead, the instance ends, and needs no guard.
+  // The state that onUpdate leaves could have a progress from the put.
   const isUpdate = event === 'update'
   if (!(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) || parseStub(source) === undefined)
     return outcome

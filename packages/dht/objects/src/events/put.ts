@@ -1,19 +1,16 @@
-// Decides a put. If there is no object, the new object's onPut decides. Otherwise the stored object does: each live version (neither deleted
-// nor expired) runs its own onUpdate, as in Comet.
+// Decides a put. What it does depends on what it brings, and on the live versions (neither deleted nor expired) that it finds:
 //
-//   no live version:  [put]                    ──► store, or refuse. A put with `update` fails here
-//   live versions:    [load] [update] [update] ──► the new object supersedes those that accepted it
+//   the put has          a free key           a plain value    an object with code
+//   ───────────────────  ───────────────────  ───────────────  ───────────────────────────────────────────────
+//   code                 [put], then stored   refused          nothing changes, or refused (repeated-put.ts)
+//   a value              stored               replaces it      refused
+//   a value and `update` NOT_FOUND            replaces it      [update] for each version, or refused without one
 //
-// Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name. `putStep` is called again
-// after each run, with the outcomes of all runs so far, and returns the next step.
-//
-// An onUpdate decides `accept` (the new object replaces its version), `keep` (its version stays, perhaps changed) or `refuse` (the whole put
-// fails). put-edits.ts turns these decisions into edits of the record, and put-commit.ts builds the new version and the response.
+// Brackets are runs of onPut and onUpdate in the sandbox. `putStep` is called again after each run, with the outcomes of all runs so far, and
+// returns the next step. put-edits.ts decides which versions a put supersedes, and put-commit.ts builds the new version and the response.
 
 import {
-  type Content,
   defined,
-  type Edit,
   type EncodedValue,
   encodeValue,
   type Failure,
@@ -23,26 +20,23 @@ import {
   type Sibling
 } from '@halley/model'
 import type { Outcome, Succeeded } from '../invocation.ts'
-import { asCreated, creationRefusal, replacementRefusal } from '../owners.ts'
+import { asCreated, creationRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
-import { type EventFacts, failPut, handles, invoke, localAfter, refused, type Step } from '../step.ts'
-import { stateParts, withReplacedFields } from './crdt.ts'
+import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'
+import { stateParts } from './crdt.ts'
 import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
-import { editsIfKept, editsIfReplaced, type UpdateRun } from './put-edits.ts'
+import { editsOfUpdate, supersededByValue } from './put-edits.ts'
+import { initialOf, repeatedPutStep } from './repeated-put.ts'
 
-export function putStep(given: EventFacts<PutRequest>): Step {
-  const facts = hasRivals(given) ? ignoringRefusalsOfRivals(given) : given
-  const { request, outcomes, live } = facts
-  for (const [at, outcome] of outcomes.entries()) {
-    if (outcome.ok) continue
-    if (request.code === undefined || live.length === 0) return { do: 'fail', failure: outcome.failure }
-    // A put with code over an object loads the new code first. All later outcomes are those of the stored code's onUpdate.
-    return failPut(outcome, at === 0 ? 'new' : 'stored')
-  }
-  return live.length === 0 ? createStep(facts) : updateStep(facts)
+export function putStep(facts: EventFacts<PutRequest>): Step {
+  const { request, live } = facts
+  if (live.length === 0) return createStep(facts)
+  if (request.code !== undefined) return repeatedPutStep(facts)
+  const versions = decidingVersions(facts)
+  if (versions.some(({ code }) => code !== undefined)) return updateStep(facts, versions)
+  const content = newVersion(facts, plainValue(request))
+  return commitPut(facts, [{ supersedes: supersededByValue(facts), content }])
 }
-
-// ── the key is free ──
 
 function createStep(facts: EventFacts<PutRequest>): Step {
   const { request, record } = facts
@@ -59,111 +53,65 @@ function createStep(facts: EventFacts<PutRequest>): Step {
     return commitPut(facts, [{ supersedes, content }], clearedLocal)
   }
 
-  const outcome = succeeded(facts.outcomes[0])
+  const [outcome] = facts.outcomes
   if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
+  if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
   const invalid = handlersInvalid(outcome, request)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
 
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  const content = asCreated(facts, newVersion(facts, outcome.state, outcome))
-  return commitPut(facts, [{ supersedes, content }], local)
+  const version = { ...newVersion(facts, outcome.state, outcome), ...initialOf(request) }
+  return commitPut(facts, [{ supersedes, content: asCreated(facts, version) }], local)
 }
 
-// ── the key is taken ──
+/** Gives the value to the onUpdate of each version, one after the other. */
+function updateStep(given: EventFacts<PutRequest>, versions: readonly Sibling[]): Step {
+  const { request } = given
+  const withOnUpdate = versions.filter((version) => handles(version, 'onUpdate'))
+  if (withOnUpdate.length === 0) return { do: 'fail', failure: TAKES_NO_VALUES }
+  if (!request.update) return { do: 'fail', failure: NOT_AN_UPDATE }
+  if (request.expiresAt !== undefined) return { do: 'fail', failure: LIFETIME_OF_UPDATE }
 
-function updateStep(facts: EventFacts<PutRequest>): Step {
-  const { request, outcomes } = facts
-  const hasCode = request.code !== undefined
-  const versions = decidingVersions(facts)
-  const withOnUpdate = versions.filter(hasOnUpdate)
-  // The code of an owned object changes only by a deploy, so no handler needs to run.
-  const codeRefusal = hasCode ? replacementRefusal(versions) : undefined
-  if (codeRefusal !== undefined) return { do: 'fail', failure: codeRefusal }
-  if (request.over === 'set' && !isSettable(facts, versions)) return { do: 'fail', failure: NOT_SETTABLE }
-
-  // 1. The new code is loaded, which gives the new object's state and handlers.
-  const loaded = hasCode ? succeeded(outcomes[0]) : undefined
-  if (hasCode && loaded === undefined)
-    return invoke(facts, codeOf(request), 'load', defined({ state: request.value }))
-  const invalid = loaded === undefined ? undefined : handlersInvalid(loaded, request)
-  if (invalid !== undefined) return { do: 'fail', failure: invalid }
-
-  // 2. Each stored version runs its onUpdate, one after the other.
-  const incoming = loaded?.state ?? plainValue(request)
-  const runs = finishedRuns(facts, withOnUpdate)
-  if (runs.some(({ outcome }) => outcome.decision === 'refuse'))
-    return refused('onUpdate', hasCode ? { whose: 'stored' } : {})
-  const next = withOnUpdate[runs.length]
+  const facts = hasRivals(given) ? ignoringRefusalsOfRivals(given, withOnUpdate) : given
+  for (const outcome of facts.outcomes) {
+    if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
+    if (outcome.decision === 'refuse') return refused('onUpdate')
+  }
+  const next = withOnUpdate[facts.outcomes.length]
   if (next?.code !== undefined)
-    return invoke(facts, next.code, 'update', { ...stateParts(facts.key, next), incoming })
-
-  // 3. If every onUpdate has kept its version, only their own changes are written.
-  const accepted = runs.find(({ outcome }) => outcome.decision === 'accept')
-  if (runs.length > 0 && accepted === undefined) return commitPut(facts, editsIfKept(facts, runs))
-
-  // 4. Otherwise the new object is written, unless it would replace an owned one.
-  const refusal = replacementRefusal(versions)
-  if (refusal !== undefined) return { do: 'fail', failure: refusal }
-  const content = newVersion(facts, accepted?.outcome.state ?? incoming, loaded)
-  const edits = editsIfReplaced(facts, runs, content)
-  return loaded === undefined ? commitPut(facts, edits) : commitNewCode(facts, loaded, edits)
-}
-
-/** The last edit is that of the new object. If that has crdt fields, they continue those of the versions that it replaces. */
-function commitNewCode(facts: EventFacts<PutRequest>, loaded: Succeeded, edits: readonly Edit[]): Step {
-  const { content, ...edit } = edits.at(-1) as Edit & { readonly content: Content }
-  const stored = withReplacedFields(facts, loaded, content.state, edit.basis?.version as Sibling | undefined)
-  if (!stored.ok) return failPut(stored, 'new')
-  return commitPut(facts, edits.with(-1, { ...edit, content: { ...content, state: stored.state } }))
-}
-
-function hasOnUpdate(version: Sibling): boolean {
-  return handles(version, 'onUpdate')
-}
-
-/** The runs of onUpdate so far. All have succeeded, because `putStep` ends the put at the first error. */
-function finishedRuns(facts: EventFacts<PutRequest>, withOnUpdate: readonly Sibling[]): UpdateRun[] {
-  const outcomes = facts.outcomes.slice(loadCount(facts.request)) as Succeeded[]
-  return outcomes.map((outcome, at) => ({ version: withOnUpdate[at] as Sibling, outcome }))
-}
-
-/** How many runs come before the first onUpdate. */
-function loadCount({ code }: PutRequest): number {
-  return code === undefined ? 0 : 1
-}
-
-/** Whether the object takes the client's `set`. Code needs an onUpdate for that. Among rivals, one onUpdate is enough. */
-function isSettable(facts: EventFacts, versions: readonly Sibling[]): boolean {
-  if (hasRivals(facts) && versions.some(hasOnUpdate)) return true
-  return versions.every((version) => version.code === undefined || hasOnUpdate(version))
+    return invoke(facts, next.code, 'update', {
+      ...stateParts(facts.key, next),
+      incoming: plainValue(request)
+    })
+  const runs = withOnUpdate.map((version, at) => ({ version, outcome: facts.outcomes[at] as Succeeded }))
+  return commitPut(facts, editsOfUpdate(facts, runs))
 }
 
 /**
  * Rarely, a key has rivals: objects that were created independently of each other (../rivals.ts). One of them cannot fail the put for all. So its
- * refusal or error is replaced with the outcome of an onUpdate that keeps its version unchanged.
+ * refusal or error is replaced with the outcome of an onUpdate that leaves its version unchanged.
  */
-function ignoringRefusalsOfRivals(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
-  const firstUpdate = loadCount(facts.request)
-  const withOnUpdate = decidingVersions(facts).filter(hasOnUpdate)
-  const ignored = ignoredRefusers(facts, withOnUpdate, facts.outcomes.slice(firstUpdate))
+function ignoringRefusalsOfRivals(
+  facts: EventFacts<PutRequest>,
+  withOnUpdate: readonly Sibling[]
+): EventFacts<PutRequest> {
+  const ignored = ignoredRefusers(facts, withOnUpdate, facts.outcomes)
   const outcomes: Outcome[] = []
   for (const [at, outcome] of facts.outcomes.entries()) {
-    const version = withOnUpdate[at - firstUpdate]
-    if (version === undefined || !ignored.includes(version)) {
+    const version = withOnUpdate[at] as Sibling
+    if (!ignored.includes(version)) {
       outcomes.push(outcome)
       continue
     }
     const { state } = version
-    const local = (outcome.ok ? outcome.local : localAfter({ ...facts, outcomes })) ?? encodeValue({})
+    const local = succeeded(outcome)?.local ?? localAfter({ ...facts, outcomes }) ?? encodeValue({})
     outcomes.push({ ...UNCHANGED, ok: true, decision: 'keep', state, local, usage: outcome.usage })
   }
   return { ...facts, outcomes }
 }
 
 const UNCHANGED = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: [] }
-
-// ── the request ──
 
 /** A failure if the code has too many handlers, or one whose name is too long. */
 export function handlersInvalid({ handlers }: Succeeded, { claim }: PutRequest): Failure | undefined {
@@ -187,8 +135,20 @@ const NOTHING_THERE: Failure = {
   message: 'there is no object under this key, and the put is an update: nothing was made'
 }
 
-const NOT_SETTABLE: Failure = {
+const TAKES_NO_VALUES: Failure = {
   code: 'REFUSED',
   message:
-    'there is an object whose code has no onUpdate, so it takes no values, and "set" replaces only values without code. Give it code with an onUpdate, or delete it first'
+    'the key holds an object with code, which has no onUpdate and so takes no values. Its creator can deploy code with an onUpdate, or delete it'
+}
+
+const NOT_AN_UPDATE: Failure = {
+  code: 'REFUSED',
+  message:
+    'the key holds an object with code, which a value never replaces. To give the value to its onUpdate, add "update: true" (--update, Halley-Update: true)'
+}
+
+const LIFETIME_OF_UPDATE: Failure = {
+  code: 'REFUSED',
+  message:
+    'an update cannot change the lifetime of an object with code. Leave out "ttl", and let onUpdate set this.replication = { lifetime: { at } }'
 }

@@ -9,7 +9,7 @@
 //   way          condition                                what happens                        trips  on failure
 //   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
 //   local        The origin is the coordinator. Or it is  It reads a quorum and runs the      1      The next coordinator is asked.
-//                a home, for a put of a plain value.      handlers.
+//                a home, for a value with a context.      handlers.
 //
 //   short        An ordinary get, and R + W > N.          The origin asks R homes at once.    1      If onGet has side effects, or the
 //                                                         One supplies the object, and the           homes disagree with a reply, the
@@ -56,7 +56,8 @@ import {
   conditionsOf,
   isGetOrCall,
   type NodeId,
-  type Quorum
+  type Quorum,
+  replacesUnseen
 } from '@halley/model'
 import type { PreferenceList } from '@halley/replication'
 import { declinedTrait, type KeyTraits } from './key-traits.ts'
@@ -149,8 +150,7 @@ function mayServeItself(progress: Progress, view: OriginView): boolean {
   if (r + w <= n) return false
   const homes = list.slice(0, quorum.n)
   if (!homes.includes(self) && (knowsOnlyHomes || !mayReadCopies(homes, view))) return false
-  const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
-  if (!isOrdinaryGet(request) && !isPlainPut) return false
+  if (!isOrdinaryGet(request) && !(isDynamoPut(request) && list.slice(0, n).includes(self))) return false
   const coordinator = list.find((node) => !isDown(node))
   return coordinator !== self && !traits.has(request.key, declinedTrait(request))
 }
@@ -158,6 +158,11 @@ function mayServeItself(progress: Progress, view: OriginView): boolean {
 function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, traits }: OriginView): boolean {
   if (r < 2 || r + w <= n || needsCoordinator(request, caller)) return false
   return isOrdinaryGet(request) && !('watching' in request) && !traits.has(request.key, 'check declined')
+}
+
+/** Whether the request is a put of a plain value with a context. Those without one meet at the coordinator, so that each replaces the last. */
+function isDynamoPut(request: ClientRequest): boolean {
+  return request.op === 'put' && request.code === undefined && !replacesUnseen(request)
 }
 
 /** Whether the request is a get of the object's answer from a quorum, and not of its source or of a single copy. */

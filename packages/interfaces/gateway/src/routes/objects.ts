@@ -84,7 +84,6 @@ const WRITTEN = {
 }
 const AFTER_PUT = {
   code: 'SHA-256 of the code that the object has now; absent if it has none',
-  codeKept: '`true` if code was sent and the object has kept its former code',
   warnings: 'likely mistakes in the code: each has a `message`, and may have `file`, `line` and `column`',
   concurrent: 'names of all versions that are there now, if there are several',
   signed: 'for code with a signature: whether the node that stored it accepts the operator’s key'
@@ -132,12 +131,12 @@ const PUT_ERRORS: RouteDescription['errors'] = [
 ]
 
 const PUT: RouteDescription = {
-  does: 'Stores a value, or an object with code. The body is JSON with the properties below, or the code itself as `text/javascript`.',
+  does: 'Stores a value, creates an object with code, or gives a value to its `onUpdate`. The body is JSON with the properties below, or the code itself as `text/javascript`.',
   right: 'write',
   bodyLimit: BODY_LIMITS.object,
   isFast: true,
   query: {
-    set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` still decides',
+    set: '`true`: the value replaces all versions without code, whether the client has seen them or not',
     ...CONDITIONS,
     ...OWNED_BY_QUERY,
     ...OWNED_QUERY,

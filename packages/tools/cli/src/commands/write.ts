@@ -73,7 +73,7 @@ export function addPut(program: Command, terminal: Terminal): void {
   const command = program
     .command('put')
     .description(
-      'Store a value, or an object with code. The object’s handlers run on the nodes that store it.'
+      'Store a value, create an object with code, or with --update give a value to its onUpdate handler.'
     )
     .argument('<key>', 'key of the object', keyArgument)
     .option('--code <file>', 'JavaScript or TypeScript module whose default export is the object')
@@ -85,7 +85,7 @@ export function addPut(program: Command, terminal: Terminal): void {
     .addOption(new Option('--value-file <file>', 'read the value from this JSON file').conflicts('value'))
     .option(
       '--context <token>',
-      'replace the versions that an earlier get or put returned with this context',
+      'replace only the values that an earlier get or put returned with this context',
       tokenArgument
     )
     .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
@@ -94,7 +94,7 @@ export function addPut(program: Command, terminal: Terminal): void {
       'fail unless the existing object’s code has this hash, which halley inspect shows',
       pinArgument
     )
-    .option('--update', 'fail unless the object exists')
+    .option('--update', 'give the value to the object’s onUpdate; fail unless the object exists')
     .option(
       '--if-absent',
       'fail if the object exists; without --ordered, two such puts can both succeed during a node failure'
@@ -186,7 +186,8 @@ export function showWritten(
   { title, file, owning }: Shown = {}
 ): string {
   const versions = body.versions as string[]
-  const usual = versions.length === 0 ? `${key} is unchanged, because its onUpdate kept it` : `stored ${key}`
+  const why = file === undefined ? 'its onUpdate kept it' : 'it has this code already'
+  const usual = versions.length === 0 ? `${key} is unchanged, because ${why}` : `stored ${key}`
   return [
     title ?? usual,
     aligned([
@@ -201,28 +202,20 @@ export function showWritten(
       ['coordinated by', String(body.coordinator)]
     ]),
     ...(body.ttlIgnored ? [TTL_IGNORED] : []),
-    ...noticesOf(key, body, file)
+    ...noticesOf(key, body)
   ].join('\n')
 }
 
 /** Notices about results that the user may not expect, each with a safe command to run next. */
-function noticesOf(
-  key: string,
-  { codeKept, concurrent, revision }: Reply['body'],
-  file: string | undefined
-): string[] {
-  const deploy = `  halley deploy ${quoted(key)} ${quoted(file ?? 'FILE')}${revision === undefined ? '' : ' --ordered'}`
-  if (codeKept)
-    return ['The object has kept its former code. This replaces the code, and keeps the state:', deploy]
+function noticesOf(key: string, { concurrent, code }: Reply['body']): string[] {
   if (!Array.isArray(concurrent)) return []
   const there = `There are ${concurrent.length} concurrent versions, each put without knowledge of the others.`
-  return file === undefined
+  return code === undefined
     ? [`${there} This replaces them by one value:`, `  halley set ${quoted(key)} VALUE`]
     : [`${there} This shows them, and how to make one of them:`, `  halley get ${quoted(key)}`]
 }
 
-const TTL_IGNORED =
-  '--ttl has had no effect, because the object has kept its lifetime, or chooses its own. Let the object end itself with a timer, which onUpdate can renew.'
+const TTL_IGNORED = '--ttl has had no effect, because the object has kept its lifetime, or chooses its own.'
 const SIGNED = 'valid: the object may address other keys'
 const UNSIGNED =
   'not accepted: the node does not know the operator, or the key is revoked, so the object may not address other keys'
@@ -235,9 +228,7 @@ interface SetCommand extends WriteCommand {
 export function addSet(program: Command, terminal: Terminal): void {
   const command = program
     .command('set')
-    .description(
-      'Store a value, replacing any previous one. If the key holds an object with code, its onUpdate handler decides what happens.'
-    )
+    .description('Store a value, replacing any previous one. It never replaces an object with code.')
     .argument('<key>', 'key of the value', keyArgument)
     .argument('<value>', 'value, parsed as JSON if possible, and otherwise a string')
     .option('--text', 'store the value as a string, even if it is valid JSON, such as 42')
@@ -247,7 +238,7 @@ export function addSet(program: Command, terminal: Terminal): void {
       'lifetime, such as 90s, 15m, 8h or 30d; "keep" preserves the current lifetime',
       (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
     )
-    .option('--update', 'fail unless the key exists')
+    .option('--update', 'fail unless the key exists; an object with code gets the value in its onUpdate')
     .option(
       '--if-absent',
       'fail if the key exists; with --ordered, only one of several concurrent clients can succeed'

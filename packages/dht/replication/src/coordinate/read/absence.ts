@@ -2,8 +2,9 @@
 // nothing of most objects. What the read needs depends on the request:
 //
 //   a get   R homes must confirm that the object is absent, and so must R former homes. The same holds for any request without `maybeNew`.
-//   a put   It needs no confirmation, because its version becomes a sibling of any that the read has missed (`maybeNew`).
+//   a put   With a context it needs no confirmation, because its version becomes a sibling of any that the read has missed (`maybeNew`).
 //   a set   It must replace the existing value, so it searches as far as a get. It fails if a node withholds its copy (`replaces`).
+//           So does a put without a context.
 import { type NodeId, type Quorum, someOf } from '@halley/model'
 import type { ReadAnswers } from './answers.ts'
 import type { ReadPlan } from './plan.ts'

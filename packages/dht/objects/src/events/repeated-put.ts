@@ -1,0 +1,62 @@
+// Decides a put of code at a key that is taken. Such a put never writes, because only a deploy changes code.
+//
+// It succeeds if the object has this code already, so that a program can put its object whenever it starts. But success must not hide that
+// a part of the put was dropped. So a value has to be the one that the object was created with, and only the creator may bring a value, a
+// user or an owner: otherwise an author would take a stranger's object for the one that she has described.
+import { defined, type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
+import { isCreator } from '../creator.ts'
+import { notOwner } from '../owners.ts'
+import { decidingVersions } from '../rivals.ts'
+import { contextOnly, type EventFacts, type Step } from '../step.ts'
+
+/** What a new object keeps of the value that it is put with. */
+export function initialOf({ value }: PutRequest): Pick<Sibling, 'initial'> {
+  return defined({ initial: value && sha256(value).slice(0, INITIAL_DIGITS) })
+}
+
+export function repeatedPutStep(facts: EventFacts<PutRequest>): Step {
+  const failure = repetitionRefusal(facts)
+  if (failure !== undefined) return { do: 'fail', failure }
+  return { do: 'commit', edits: [], quorum: facts.quorum, answer: contextOnly }
+}
+
+/** Why the put does not repeat the one that has created the object. */
+export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | undefined {
+  const { code, signature, value, claim } = facts.request
+  const versions = decidingVersions(facts)
+  const version = versions.findLast((one) => one.code !== undefined)
+  if (version?.code === undefined) return OVER_VALUE
+  const isSameCode =
+    version.code.source === code && (signature ?? version.code.signature) === version.code.signature
+  const { ownership } = version
+  if (!isSameCode) return ownership ? notOwner(ownership, 'change the code, by a deploy') : OVER_CODE
+  if (claim !== undefined && (claim.key !== ownership?.key || claim.handTo !== ownership.handTo))
+    return OF_ANOTHER_CREATOR
+  if ((value ?? facts.caller.user) !== undefined && !isCreator(facts, version, versions))
+    return OF_ANOTHER_CREATOR
+  if (value !== undefined && initialOf(facts.request).initial !== version.initial) return OTHER_VALUE
+  return undefined
+}
+
+const OVER_VALUE: Failure = {
+  code: 'REFUSED',
+  message: 'a put of code only creates an object, and the key holds a plain value. Delete that first'
+}
+
+const OVER_CODE: Failure = {
+  code: 'REFUSED',
+  message:
+    'a put of code only creates an object, and the key holds one with other code, or another signature. Its creator can change the code with "deploy", which keeps the state, or delete it first'
+}
+
+const OF_ANOTHER_CREATOR: Failure = {
+  code: 'REFUSED',
+  message:
+    'the key holds an object with this code, but another node or key has created it, so the value or the user of this put would be dropped. To send a value, put it without code and with "update: true". To remain an object\'s creator after a restart, give it an owner, or give your node a data folder'
+}
+
+const OTHER_VALUE: Failure = {
+  code: 'REFUSED',
+  message:
+    'the key holds an object with this code, which was not created with this value. To give the value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
+}
