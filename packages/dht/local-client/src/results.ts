@@ -10,7 +10,6 @@ import {
   type Reply,
   type ResultDecoder,
   showDot,
-  showWriteWarning,
   type VersionVector
 } from '@halley/model'
 import { HalleyError } from './errors.ts'
@@ -45,7 +44,7 @@ export function toGetResult(key: Key, response: Success, decode: ResultDecoder):
 
 export function toWriteResult(key: Key, response: Success): WriteResult {
   if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
-  const { signed, value, code, ttlIgnored, warnings, concurrent } = response
+  const { signed, value, code, ttlIgnored, concurrent } = response
   const { context, revision } = encodedContext(key, response.context)
   const result = { versions: response.dots.map(showDot), context } as unknown as Mutable<WriteResult>
   if (revision !== undefined) result.revision = revision
@@ -55,7 +54,6 @@ export function toWriteResult(key: Key, response: Success): WriteResult {
   if (value !== undefined) result.value = decodeValue(value, 'the answer')
   if (code !== undefined) result.code = code
   if (ttlIgnored) result.ttlIgnored = ttlIgnored
-  if (warnings) result.warnings = warnings.map((warning) => ({ message: showWriteWarning(warning) }))
   if (concurrent !== undefined) result.concurrent = concurrent.map(showDot)
   return result
 }

@@ -75,8 +75,9 @@ export const FAILURES = {
   },
   METHOD_WRITES: {
     means:
-      'a method that is watched or read changes its instance, or a query function sends, sets a timer or writes',
-    advice: 'Watch or read a method that only reads. Make changes in a call, or with a message.'
+      'an `onGet` or a method that is watched or read changes its object, or a query function sends, sets a timer or writes',
+    advice:
+      'Watch or read a method that only reads. Make changes in a call, a get, or with a message. An `onGet` can leave its changes out if `caller.watching` is true.'
   },
   QUERY_MISPLACED: {
     means: 'a method or a handler has called `query`, `count` or `comet.queries`',

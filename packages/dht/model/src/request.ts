@@ -48,7 +48,7 @@ export interface Caller extends Extensible {
   readonly attempt?: Attempt
   /** The (N, R, W) that the node `id` demands for objects without their own. A coordinator never goes below them. */
   readonly quorum?: Quorum
-  /** The handler runs for a watcher, so its changes are discarded. In requests this is GetRequest.watching. */
+  /** The handler runs for a watcher, so the run fails if it changes anything. In requests this is GetRequest.watching. */
   readonly watching?: true
   /** The call comes from a connection of the instance's room, or makes one join or leave. */
   readonly connection?: ConnectionTerms
@@ -146,7 +146,7 @@ export interface GetRequest extends Extensible {
   readonly ownedBy?: string
   /** The client wants the source of the object's code, and not its answer. */
   readonly source?: true
-  /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
+  /** The get is for a watcher. Its onGet runs, and fails if it changes anything. */
   readonly watching?: true
   /** A method or a query function reads this instance (reads.ts). The request is also `watching`, and its caller names the reader. */
   readonly read?: true

@@ -11,7 +11,6 @@ import type { NodeId } from './request.ts'
 import type { Stuck } from './stuck.ts'
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
-import type { WriteWarning } from './write-warning.ts'
 
 /** The resources that the handlers of a request have used. All numbers are 0 if no handler ran. */
 export interface Usage {
@@ -124,8 +123,6 @@ export interface WriteResponse extends SuccessResponse {
   readonly code?: string
   /** For a put with a lifetime: no version has taken it. */
   readonly ttlIgnored?: true
-  /** For a put with code: the likely mistakes that its effect shows. */
-  readonly warnings?: readonly WriteWarning[]
   /** For a put: all versions that are there now, if there are several. */
   readonly concurrent?: readonly Dot[]
 }

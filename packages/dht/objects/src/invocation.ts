@@ -225,7 +225,7 @@ export function hasSideEffects(outcome: Succeeded): boolean {
 /**
  * Whether this was an optimistic run that the coordinator has to repeat (events/restricted.ts). Such a run is not reported.
  *
- * An ordered object has no optimistic runs; its `local` is always withheld. A watcher's side effects are discarded at any node, so they are
+ * An ordered object has no optimistic runs; its `local` is always withheld. Side effects fail a watcher's run at any node, so they are
  * no reason to repeat the run.
  */
 export function willBeRerun(

@@ -58,7 +58,7 @@ export interface ObjectsOptions {
   // ── timers (events/timers.ts) ──
   /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. In a room with connections, both are 100. */
   readonly timerLeastMs: number
-  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer and its onPut sets no timer. */
+  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer, and its code never names setTimer. */
   readonly timerEveryMs: number
   /** Interval in which an object that defines selectReplicas chooses again, unless it says otherwise, in milliseconds. */
   readonly selectEveryMs: number

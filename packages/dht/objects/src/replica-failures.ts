@@ -43,7 +43,7 @@ function programOf({ born, code }: Sibling): string {
   return `${born} ${code?.hash}`
 }
 
-/** The failures with this one in place of the timer's last, or with none of that timer. Dropped timers could add up, so the oldest go. */
+/** The failures with this one in place of the timer's last, or with none of that timer. Cleared timers could add up, so the oldest go. */
 export function withFailure(
   failures: readonly TimerFailure[],
   timer: string,

@@ -33,7 +33,7 @@ interface RequestAtNode {
 export type TurnRequest =
   (ClientRequest & { readonly restriction?: 'no-side-effects' }) | MergeRequest | TickRequest | SelectRequest
 
-/** Whether the event runs for a watcher, so that its handlers' changes are discarded. */
+/** Whether the event runs for a watcher, so that it may change nothing. */
 export function isForWatcher(request: TurnRequest): boolean {
   return request.op === 'get' && request.watching === true
 }

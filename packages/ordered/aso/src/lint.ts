@@ -60,7 +60,6 @@ export function warningsOf(
   const checks = [
     forgottenChanges,
     arrowsWithThis,
-    changingGet,
     nullFromDelete,
     privateFields,
     selfForThis,
@@ -320,26 +319,6 @@ function arrowsWithThis(module: ObjectModule): Finding[] {
   })
 }
 
-/** An onGet that changes the object, by itself or through the object's own methods, and never checks whether it runs for a watcher. */
-function changingGet(module: ObjectModule): Finding[] {
-  if (module.nodes.some((node) => lastNameIn(node) === 'watching')) return []
-  const body = nodesRunByGet(module)
-  // A watcher has no capability, so an onGet that asks for one tells watchers apart.
-  if (body.some((node) => lastNameIn(node) === 'capability')) return []
-  const beforeEmptyReturn = statementsBeforeEmptyReturn(module)
-  const at = body.find((node) => {
-    const call = methodCall(node)
-    if (call !== undefined && module.isState(call.object)) return false
-    // A deletion that gives the caller nothing is harmless if it is discarded.
-    const deletes =
-      call?.method === 'deleteSelf' &&
-      nameOf(call.object) === 'comet' &&
-      !beforeEmptyReturn.has(module.scopes.parentOf(node))
-    return deletes || module.isState(module.changedBy(node))
-  })
-  return at === undefined ? [] : [{ message: CHANGING_GET, at }]
-}
-
 /** The syntax of onGet, and of the object's methods that it calls, directly or not. */
 function nodesRunByGet(module: ObjectModule): Node[] {
   const methodOf = (name: string): Node | undefined => {
@@ -357,18 +336,6 @@ function nodesRunByGet(module: ObjectModule): Node[] {
     }
   return nodes
 }
-
-function statementsBeforeEmptyReturn({ nodes, scopes }: ObjectModule): ReadonlySet<Node | undefined> {
-  const isEmptyReturn = (node: Node | undefined): boolean =>
-    node?.type === 'ReturnStatement' && (!node.argument || node.argument.type === 'NullLiteral')
-  const blocks = new Set(nodes.filter(isEmptyReturn).map((node) => scopes.parentOf(node) as Node))
-  return new Set(
-    [...blocks].flatMap((block) => childrenOf(block).filter((_, at, all) => isEmptyReturn(all[at + 1])))
-  )
-}
-
-const CHANGING_GET =
-  'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
 
 /** Finds an onDelete that returns `null`. That refuses in the other handlers, but lets a delete through. */
 function nullFromDelete(module: ObjectModule): Finding[] {

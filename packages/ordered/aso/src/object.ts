@@ -54,7 +54,7 @@ export interface Caller<Payload = unknown> {
   readonly payload?: Payload
   /** If a handler of another object sent the request: the key of that object, as the node with this id reports it. */
   readonly object?: string
-  /** Set if the client is watching the object and has already had an answer. `onGet` runs, but its changes are discarded. */
+  /** Set if the client is watching the object. `onGet` then fails with METHOD_WRITES if it changes anything. */
   readonly watching?: true
   /** A token that is set if the client waits for a deferred reply. You can pass it to `comet.reply` once. */
   readonly capability?: string
@@ -84,7 +84,7 @@ interface Handlers<Own extends object, Payload, Incoming> {
    */
   onUpdate?(incoming: Incoming, caller: Caller<never>): Awaitable<Incoming | Stored<Own> | null>
   /**
-   * Runs when this code is deployed over former code. `this` is the data of this module, and `previous` the state that the object had.
+   * Runs when this code is deployed over former code. `this` is the object's state, with the initial values of new properties, and `previous` a copy of the old state.
    * Return `this` or nothing to store it, or `null` to refuse. Without this handler, the old state's properties override the module's
    * initial values.
    */

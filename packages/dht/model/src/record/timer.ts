@@ -33,7 +33,7 @@ export interface Timer extends Extensible {
   readonly failures?: number
   /** With the `failures` of a repeating timer: when the tick that fails was due. The schedule continues from there. */
   readonly scheduled?: Millis
-  /** This is the default timer of an object that defines `onTimer` and sets no timer itself. */
+  /** This is the default timer of an object whose code has `onTimer`, and never names `setTimer`. */
   readonly given?: true
 }
 
@@ -61,7 +61,7 @@ export interface TimerFailure {
   readonly message?: string | undefined
   /** The line of the code that has thrown. */
   readonly line?: number | undefined
-  /** The timer is gone, and is not tried again. */
+  /** The timer is gone, and is not tried again. Only old data has this. */
   readonly isDropped?: true | undefined
 }
 

@@ -14,6 +14,7 @@ import {
   VALUE_BYTES
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
+import { OLD_WARNINGS } from '../old-data/write-warnings.ts'
 import { OWNER_KEY } from '../record/ownership.ts'
 import { TIMER_FAILURES } from '../record/timer.ts'
 import { UPGRADE_FAILURE } from '../record/upgrade-failure.ts'
@@ -28,7 +29,6 @@ import {
   type WriteResponse
 } from '../response.ts'
 import { STUCK } from '../stuck.ts'
-import { WRITE_WARNINGS } from '../write-warning.ts'
 import { HASH } from './code.ts'
 import {
   bytes,
@@ -187,20 +187,18 @@ const WRITTEN = {
  * (32 bytes) · number of concurrent versions · their dots · warnings
  */
 function writeWriteResponse(to: Writer, response: WriteResponse): void {
-  const { dots, signed, value, code, concurrent, ttlIgnored, warnings } = response
+  const { dots, signed, value, code, concurrent, ttlIgnored } = response
   to.byte(
     (signed === undefined ? 0 : signed ? WRITTEN.signed : WRITTEN.unsigned) |
       (value === undefined ? 0 : WRITTEN.value) |
       (code === undefined ? 0 : WRITTEN.code) |
       (ttlIgnored ? WRITTEN.ttlIgnored : 0) |
-      (warnings === undefined ? 0 : WRITTEN.warnings) |
       (concurrent === undefined ? 0 : WRITTEN.concurrent)
   )
   DOTS.write(to, dots)
   if (value !== undefined) to.bytes(value)
   if (code !== undefined) HASH.write(to, code)
   if (concurrent !== undefined) DOTS.write(to, concurrent)
-  if (warnings !== undefined) WRITE_WARNINGS.write(to, warnings)
 }
 
 function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): WriteResponse {
@@ -211,7 +209,7 @@ function readWriteResponse(from: Reader, response: Mutable<WriteResponse>): Writ
   if (flags & WRITTEN.code) response.code = HASH.read(from, 'the code')
   if (flags & WRITTEN.ttlIgnored) response.ttlIgnored = true
   if (flags & WRITTEN.concurrent) response.concurrent = DOTS.read(from, 'versions')
-  if (flags & WRITTEN.warnings) response.warnings = WRITE_WARNINGS.read(from, 'warnings')
+  if (flags & WRITTEN.warnings) OLD_WARNINGS.read(from, 'warnings')
   return response
 }
 

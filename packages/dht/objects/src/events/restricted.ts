@@ -5,7 +5,7 @@
 // - A get runs `onGet` at one of the object's replicas (a home), provided that it only replies. If the handler changes anything, replies to
 //   another caller, calls other nodes or uses replica-local state (`local`), its run is discarded. Only the coordinator runs an object's
 //   events in order, and only its `local` sees every get.
-// - A watcher's get runs `onGet` at any node, because its changes are discarded anyway. It is declined if the handler uses `local` or calls
+// - A watcher's get runs `onGet` at any node, because it may change nothing anyway. It is declined if the handler uses `local` or calls
 //   other nodes.
 // - A put may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
 //   4.5).

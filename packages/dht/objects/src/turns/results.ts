@@ -23,7 +23,6 @@ import { withReads } from '../reads.ts'
 import { ReplicaFailures } from '../replica-failures.ts'
 import type { Turn } from '../turn.ts'
 import { isBackground, isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
-import { withWriteWarnings } from '../write-warnings.ts'
 import type { TurnParts } from './parts.ts'
 
 /** What an inspection learns from the replication core. */
@@ -60,8 +59,7 @@ export class Results {
     if (response === undefined)
       return emit({ type: 'ended', turn: id, done: true, ...defined({ failure: mergeFailureOf(turn) }) })
 
-    const withWarnings = withWriteWarnings(response, turn, this.#replicaFailures)
-    this.#respond(id, request, reading === undefined ? withWarnings : withReads(withWarnings, reading))
+    this.#respond(id, request, reading === undefined ? response : withReads(response, reading))
   }
 
   #respond(turn: number, request: TurnRequest, response: ClientResponse): void {

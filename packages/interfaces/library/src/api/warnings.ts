@@ -17,7 +17,7 @@ const MAX_WARNINGS = 20
 /** It is no fault of the code, which may be Halley's own, so the library does not print it. */
 const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
 
-/** The store's `put` and `deploy`, which add the linter's warnings to those of the coordinator, and print both. */
+/** The store's `put` and `deploy`, which add the linter's warnings, and print them. */
 export function withWarnings(store: LintedStore, lint: Lint, { isOrdered = false } = {}): Writes {
   // An ordered object never merges.
   const applying: Lint = async (code, options) =>
@@ -58,7 +58,7 @@ async function addWarnings(
   const written = await writing
   const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
   const findings = isTooLarge ? [] : await lint(code, options)
-  const warnings = [...(written.warnings ?? [])]
+  const warnings: Warning[] = []
   for (const { isAboutSiblings, isAboutMerges: _, ...warning } of findings)
     if (!isAboutSiblings || (await keepsSiblings())) warnings.push(warning)
   warnAuthor(
