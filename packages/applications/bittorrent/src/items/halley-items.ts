@@ -48,12 +48,20 @@ export class HalleyItems implements Items {
   }
 
   async #write(key: string, value: Value): Promise<void> {
+    const update = () => this.#node.put(key, { value, update: true })
     try {
-      await this.#node.put(key, { value, update: true })
+      await update()
+      return
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error
-      this.#code ??= readFileSync(new URL('./item.aso.js', import.meta.url), 'utf8')
-      await this.#node.put(key, { code: this.#code, value })
+    }
+    this.#code ??= readFileSync(new URL('./item.aso.js', import.meta.url), 'utf8')
+    try {
+      await this.#node.put(key, { code: this.#code, value, ifAbsent: true })
+    } catch (error) {
+      if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
+      // Another gateway has just created the object.
+      await update()
     }
   }
 

@@ -6,7 +6,7 @@
 //
 // A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new generation, appends the records that still count,
 // and then drops the generation before. Generations alternate between two sets of keys, so they leave no tombstones.
-import { type Coordinate, isPlainObject, TRACKER_PREFIX } from '@halley/model'
+import { type Coordinate, EMPTY_VECTOR, encodeContext, isPlainObject, TRACKER_PREFIX } from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
 import { hasCode } from '../errors.ts'
@@ -102,12 +102,14 @@ export class LogWriter {
     this.isDirty = this.bytes !== bytes
   }
 
-  // A put with a context is enough for a single writer. `set` would fail for seconds while nodes disagree on who coordinates the key.
+  // Each put has a context, if only an empty one. Without one, a put that arrives late would replace a later
+  // version, and puts would fail for seconds while nodes disagree on who coordinates the key.
   async #store(key: string, part: Head | Page): Promise<void> {
     const known = this.#contexts.get(key)
-    const context = known === UNKNOWN ? await this.#readContext(key) : known
+    const seen = known === UNKNOWN ? await this.#readContext(key) : known
+    const context = seen ?? encodeContext(key, EMPTY_VECTOR)
     this.#contexts.set(key, UNKNOWN)
-    const result = await this.#node.put(key, { value: part as unknown as Value, ...(context && { context }) })
+    const result = await this.#node.put(key, { value: part as unknown as Value, context })
     if (result.concurrent === undefined) this.#contexts.set(key, result.context)
   }
 

@@ -57,17 +57,23 @@ export class ObjectPuts {
     const { key, swarm } = object
     counts.add('swarmPuts')
     const news = newsOf(batch)
+    const update = () => node.put(key, { value: { news }, update: true })
     if (!this.#isKnownAbsent(object)) {
       try {
-        await node.put(key, { value: { news }, update: true })
+        await update()
         return
       } catch (error) {
         if (!hasCode(error, 'NOT_FOUND')) throw error
       }
     }
-    // If another gateway has just created the object, its onUpdate applies the announcements of this put too.
     const addressBytes = swarm.family === 4 ? 4 : 16
-    await node.put(key, { code, value: { bytes: addressBytes, news } })
+    try {
+      await node.put(key, { code, value: { bytes: addressBytes, news }, ifAbsent: true })
+    } catch (error) {
+      if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
+      // Another gateway has just created the object.
+      await update()
+    }
   }
 
   /** Whether a recent get has found no object. That is usual for a new swarm, because a client of the DHT looks a swarm up before it announces itself. */

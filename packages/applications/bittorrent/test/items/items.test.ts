@@ -99,6 +99,23 @@ test('the same put at several gateways is written once', async () => {
   assert.deepEqual(await versions(), first)
 })
 
+test('if several gateways create an item at once, the latest is stored, and the others learn why', async () => {
+  await using network = await createTestNetwork({ open: true })
+  const gateways = network.nodes.map((node) => new HalleyItems(node))
+  const pair = keyPair()
+  const target = targetOf(signed(pair, 1, ''))
+  const raced = await Promise.all(gateways.map((one, at) => one.put(target, signed(pair, at + 1, 'text'))))
+  assert.equal(raced.at(-1), 'stored')
+  assert.deepEqual(
+    raced.filter((result) => result !== 'stored' && result !== 'sequenceOld'),
+    []
+  )
+  assert.equal((await gateways[0]!.get(target))!.seq, gateways.length)
+  const same = { v: encode('the same') }
+  for (const result of await Promise.all(gateways.map((one) => one.put(targetOf(same), same))))
+    assert.equal(result, 'stored')
+})
+
 test('sequence numbers only grow, and compare-and-swap works across gateways', async () => {
   await using network = await createTestNetwork()
   const gateways = network.nodes.map((node) => new HalleyItems(node))

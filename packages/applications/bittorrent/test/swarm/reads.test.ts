@@ -242,11 +242,10 @@ test('an object with other code gets the deployed code, and continues with its o
     deployed,
     'any'
   ])
-  for (const deploy of [() => ({ codeKept: true }), () => fail('REFUSED')])
-    assert.deepEqual(await requests('get', {}, 'PIN_MISMATCH', deploy), [
-      'pinned',
-      deployed,
-      'reported',
-      'any'
-    ])
+  assert.deepEqual(await requests('get', {}, 'PIN_MISMATCH', () => fail('REFUSED')), [
+    'pinned',
+    deployed,
+    'reported',
+    'any'
+  ])
 })

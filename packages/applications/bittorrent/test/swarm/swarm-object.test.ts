@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
-import type { HalleyError, Value } from 'halley'
+import type { HalleyError, HalleyNode, Value } from 'halley'
 import { forReleaseIf } from '../../../../../test/support/release.ts'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { knownPeer, recordOf } from '../../src/swarm/record.ts'
+import { upgrading } from '../../src/swarm/upgrading.ts'
 import type { SwarmPeer } from '../../src/swarms.ts'
 import { checkCrowdedSwarm, code, gateways, HASH, KEY, keeperOf, names, peer, REQUESTER } from './keepers.ts'
 
@@ -59,6 +60,26 @@ test('swarm object: concurrent announcements at several gateways are all kept', 
   await Promise.all(Array.from({ length: 300 }, (_, at) => keepers[at % 5]!.announce(HASH, peer(at), {})))
   assert.deepEqual(await gateways(network)[0]!.scrape(HASH), { seeds: 0, leechers: 300, completed: 0 })
 })
+
+for (const secrets of [['ours'], []])
+  test(`swarm object: deployed code reaches another gateway's swarm ${secrets.length > 0 ? 'with a secret' : 'only through that gateway without a secret'}`, async () => {
+    await using network = await createTestNetwork(secrets.length > 0 ? { secrets } : { open: true })
+    await gateways(network)[0]!.announce(HASH, peer(1), {})
+    const newer = code.replace('  bytes: 4,', '  isNewer: true,\n$&')
+    const reports: string[] = []
+    const announceAt = async (at: number) => {
+      const node = network.nodes[at] as unknown as HalleyNode
+      const store = upgrading(node, newer, (line) => reports.push(line))
+      await new SwarmKeeper(store, { code: newer, now: () => network.time }).announce(HASH, peer(at + 2), {})
+      await network.advance('5s')
+      return network.replicas(KEY).some(({ versions }) => 'isNewer' in (versions[0]!.state as object))
+    }
+    assert.equal(await announceAt(1), secrets.length > 0)
+    if (secrets.length > 0) assert.deepEqual(reports, [])
+    else assert.match(reports.join(), /only its creator may deploy/)
+    assert.equal(await announceAt(0), true)
+    assert.equal((await gateways(network)[2]!.scrape(HASH)).leechers, 3)
+  })
 
 test('swarm object: announcements on both sides of a split are all kept', async () => {
   await using network = await createTestNetwork({ nodes: 6 })

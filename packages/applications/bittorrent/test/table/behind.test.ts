@@ -1,6 +1,7 @@
 // Changes that the ledger logs later or keeps through an outage, and the round-trip times in its tables.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createTestNetwork } from '@halley/testing'
 import { ACTIVE_MS, PAGE_BYTES } from '../../src/ledger/limits.ts'
 import { type LogNode, LogReader, LogWriter } from '../../src/ledger/log.ts'
 import { atPort, CLIENT, hash, idle, portsOf, range, WANT } from '../swarm/stub-node.ts'
@@ -32,6 +33,29 @@ test('records that are appended during a flush are written by the next one, and 
   assert.deepEqual(await flushed(), [9, true, true])
   meanwhile = []
   assert.deepEqual(await flushed(), [10, true, false])
+})
+
+test('a write of the log that arrives late does not replace a later one', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const node = network.nodes[0] as unknown as LogNode
+  let late: (() => Promise<unknown>) | undefined
+  const put: LogNode['put'] = (key, options) => {
+    if (late !== undefined) return node.put(key, options)
+    late = () => node.put(key, options)
+    return Promise.reject(new Error('timed out'))
+  }
+  const log = new LogWriter(
+    { ...node, get: (key) => node.get(key), coordinates: () => undefined, put },
+    'run'
+  )
+  log.append(1, Uint8Array.of(1), 0, 1)
+  await assert.rejects(log.flush(), /timed out/)
+  log.append(1, Uint8Array.of(2), 0, 1)
+  await log.flush()
+  await late!()
+  let records = 0
+  await new LogReader(node, 'run', () => records++).read()
+  assert.equal(records, 2)
 })
 
 test('a deferred peer is logged without a further request, or else at a stop', async (t) => {

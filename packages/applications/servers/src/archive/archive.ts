@@ -16,13 +16,13 @@ const ALTERNATIVE_KEYS = 3
 const LOOKUPS = 6
 
 export class Archive {
-  readonly #node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>
+  readonly #node: Pick<HalleyNode, 'get' | 'set' | 'delete'>
   /** The current limit of concurrent requests. It halves after each transient failure, and grows again slowly. */
   #limit = CONCURRENCY
   #inFlight = 0
   readonly #waiting: (() => void)[] = []
 
-  constructor(node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>) {
+  constructor(node: Pick<HalleyNode, 'get' | 'set' | 'delete'>) {
     this.#node = node
   }
 
@@ -89,12 +89,8 @@ export class Archive {
   async #writePiece(id: string, at: number, value: Uint8Array, lifetime: SetOptions): Promise<number> {
     for (let other = 0; ; other++) {
       const key = keyOf(id, at, other)
-      let attempts = 0
-      // A put is cheaper than a set, but retrying it would create a sibling.
-      const write = () =>
-        attempts++ === 0 ? this.#node.put(key, { value, ...lifetime }) : this.#node.set(key, value, lifetime)
       try {
-        await this.#ask(() => write().catch(asExceeded))
+        await this.#ask(() => this.#node.set(key, value, lifetime).catch(asExceeded))
         return other
       } catch (error) {
         if (other === ALTERNATIVE_KEYS || (error as HalleyError).code !== 'STORAGE_EXCEEDED') throw error

@@ -34,6 +34,11 @@ export default {
   digest: '',
   contacts: {},
 
+  // The first change may register no phone, or fail.
+  onPut() {
+    comet.setTimer('end', { after: '10m' })
+  },
+
   /** Answers with the resulting contacts. */
   onUpdate(change) {
     const now = comet.getSystemTime()

@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
-import { HalleyError, type PutOptions } from 'halley-dht'
+import { HalleyError, type SetOptions } from 'halley-dht'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { Archive } from '../../src/archive/archive.ts'
 import { catalogsOf, names } from './catalogs.ts'
@@ -47,10 +47,9 @@ test('pieces for which there is no room get another key, and are read and delete
   const archive = new Archive({
     get: node!.get,
     delete: node!.delete,
-    set: node!.set,
-    put: async (key: string, options: PutOptions) => {
+    set: async (key: string, value: unknown, options?: SetOptions) => {
       if (/\/[13]$/.test(key) && keys.push(key) <= 3) throw new HalleyError('STORAGE_EXCEEDED', 'full')
-      return node!.put(key, options)
+      return node!.set(key, value as Uint8Array, options)
     }
   })
   const content = randomBytes(4_500_000)
@@ -66,12 +65,13 @@ test('an upload that breaks off leaves no pieces', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
   const keys: string[] = []
-  const put = (key: string, options: PutOptions) => node.put(keys[keys.push(key) - 1]!, options)
+  const set = (key: string, value: unknown, options?: SetOptions) =>
+    node.set(keys[keys.push(key) - 1]!, value as Uint8Array, options)
   async function* broken() {
     yield randomBytes(2_500_000)
     throw new Error('the client has gone')
   }
-  await assert.rejects(new Archive({ ...node, put }).write(broken()), /has gone/)
+  await assert.rejects(new Archive({ ...node, set }).write(broken()), /has gone/)
   assert.deepEqual(await Promise.all(keys.map(async (key) => (await node.get(key)).found)), [false, false])
 })
 

@@ -46,6 +46,14 @@ test('registrations end, and a late request changes nothing', async () => {
   assert.equal(await users.change('bob', { digest: 'guess', former: 'guess' }), undefined)
 })
 
+test('the record of a user who has only unregistered goes away', async () => {
+  await using network = await createTestNetwork()
+  const users = new Users(network.nodes[0]!)
+  assert.deepEqual(await users.change('ann', { contacts: { home: contact('home', 0) } }), {})
+  await network.advance('20m')
+  assert.equal(await users.read('ann'), undefined)
+})
+
 test('a phone that keeps coming back at new ports pushes out its oldest registrations', async () => {
   await using network = await createTestNetwork()
   const users = new Users(network.nodes[0]!)
