@@ -14,8 +14,7 @@ export default {
     this.origin = Math.random()
     return this
   },
-  async onGet({ id, user, address, payload, object, watching }) {
-    if (watching) return null // a read by a watcher would not be logged
+  async onGet({ id, user, address, payload, object }) {
     if (object === comet.getASOKey()) return local.log ?? [] // asked by this object at another node
     const who = user ?? id
     if (payload?.log)

@@ -7,12 +7,6 @@ const sum = (shares) => Object.values(shares).reduce((total, share) => total + s
 export default {
   ups: {}, // name of a share → its sum
   downs: {},
-  // If no replica can be reached, a put with the code makes a new counter, which is merged with the old one later.
-  onPut() {
-    const { add } = this
-    delete this.add
-    return add === undefined ? this : this.onUpdate({ add })
-  },
   onUpdate(incoming) {
     const add = incoming?.add
     if (!Number.isInteger(add) || Math.abs(add) > MOST) return null

@@ -3,12 +3,6 @@ const MOST = 1e9 // in one put, so that a single put cannot fill the counter
 
 export default {
   count: crdt.counter(),
-  // If no replica can be reached, a put with the code makes a new counter, which is merged with the old one later.
-  onPut() {
-    const { add } = this
-    delete this.add
-    return add === undefined ? this : this.onUpdate({ add })
-  },
   onUpdate(incoming) {
     const add = incoming?.add
     if (!Number.isInteger(add) || Math.abs(add) > MOST) return null

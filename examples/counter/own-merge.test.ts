@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
-import { createTestNetwork } from 'halley-dht/testing'
+import { createTestNetwork, type TestNode } from 'halley-dht/testing'
 
 const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
 
@@ -14,14 +14,18 @@ test('a deploy keeps the shares that the object has stored', async () => {
   assert.equal((await node.get('count')).value, 7)
 })
 
-test('on an open network, a put with the code counts even if no replica can be reached', async () => {
+test('on an open network, an update counts without any replica, once the code is put again', async () => {
   await using network = await createTestNetwork({ nodes: 9, open: true })
   const { nodes, advance } = network
-  await nodes[0]!.put('count', { code, value: { add: 1 } })
+  const add = async (node: TestNode, by: number) => {
+    await node.put('count', { code })
+    await node.put('count', { value: { add: by }, update: true })
+  }
+  await add(nodes[0]!, 1)
   const homes = network.replicas('count').map(({ node }) => node)
   network.partition(nodes.filter(({ id }) => homes.includes(id)))
   await advance('30s')
-  await nodes.find(({ id }) => !homes.includes(id))!.put('count', { code, value: { add: 100 } })
+  await add(nodes.find(({ id }) => !homes.includes(id))!, 100)
   network.heal()
   await advance('5m')
   assert.equal((await nodes[0]!.get('count')).value, 101)

@@ -26,7 +26,7 @@ export async function runExample(print: Print): Promise<void> {
       [there, [10, -2]]
     ] as const) {
       await node.put('count', { code })
-      for (const add of adds) await node.put('count', { value: { add } })
+      for (const add of adds) await node.put('count', { value: { add }, update: true })
     }
     print(
       `two nodes that do not know of each other: one counts ${(await here.get('count')).value}, the other ${(await there.get('count')).value}`
@@ -34,7 +34,7 @@ export async function runExample(print: Print): Promise<void> {
     await there.stop()
     const back = await start('there', here.addresses())
     await until(async () => (await here.get('count')).value === 11, 'the counts to meet')
-    await back.put('count', { value: { add: 100 } })
+    await back.put('count', { value: { add: 100 }, update: true })
     await until(async () => (await here.get('count')).value === 111, 'the last count to arrive')
     print('they meet, and 100 more are counted: both say 111')
   } finally {

@@ -13,7 +13,9 @@ async function count({ nodes }: TestNetwork): Promise<number> {
   return first as number
 }
 
-const add = (node: TestNode, by: number) => node.put('count', { value: { add: by } })
+const add = (node: TestNode, by: number) => node.put('count', { value: { add: by }, update: true })
+/** For a side of a split that may have no copy. */
+const putAndAdd = (node: TestNode, by: number) => node.put('count', { code }).then(() => add(node, by))
 
 test('after a split, the counts of both sides are added once', async () => {
   for (const seed of ['1', '2', '3']) {
@@ -24,7 +26,7 @@ test('after a split, the counts of both sides are added once', async () => {
     for (let round = 0; round < 3; round++) {
       // A different partition each round, so that a replica meets older versions of its own share.
       network.partition(nodes.filter((_, at) => at % 3 === round || at === round))
-      await Promise.all(nodes.map((node, at) => add(node, at % 2 === 0 ? at + 1 : -1)))
+      await Promise.all(nodes.map((node, at) => putAndAdd(node, at % 2 === 0 ? at + 1 : -1)))
       expected += 1 + 3 + 5 - 3
       network.heal()
       await advance(round === 1 ? '200ms' : '1m')
@@ -34,16 +36,16 @@ test('after a split, the counts of both sides are added once', async () => {
   }
 })
 
-test('a put with the code counts even if no replica can be reached', async () => {
+test('an update counts without any replica, once the code is put again', async () => {
   await using network = await createTestNetwork({ nodes: 9 })
   const { nodes, advance } = network
-  await nodes[0]!.put('count', { code, value: { add: 1 } })
+  await putAndAdd(nodes[0]!, 1)
   const homes = network.replicas('count').map(({ node }) => node)
   const [here, there] = [true, false].map((isHome) => nodes.filter(({ id }) => homes.includes(id) === isHome))
   network.partition(here!)
   await advance('30s')
-  await here![0]!.put('count', { code, value: { add: 10 } })
-  for (const node of there!) await node.put('count', { code, value: { add: 100 } })
+  await putAndAdd(here![0]!, 10)
+  for (const node of there!) await putAndAdd(node, 100)
   network.heal()
   await advance('2m')
   assert.equal(await count(network), 11 + 100 * there!.length)
@@ -89,6 +91,8 @@ test('only integers are accepted', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   await network.nodes[0]!.put('count', { code })
   for (const by of [0.5, '1', null, 2 ** 53 - 1]) {
-    await assert.rejects(network.nodes[0]!.put('count', { value: { add: by } }), { code: 'REFUSED' })
+    await assert.rejects(network.nodes[0]!.put('count', { value: { add: by }, update: true }), {
+      code: 'REFUSED'
+    })
   }
 })

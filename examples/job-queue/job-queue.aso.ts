@@ -54,14 +54,9 @@ export default {
   done: 0,
   waiting: [],
 
-  onPut() {
-    comet.clearTimer('tick') // the queue has a timer only while it has jobs
-  },
-
-  onGet({ payload, capability, watching }) {
+  onGet({ payload, capability }) {
     const { worker } = payload ?? {}
-    // A watcher only looks: a job that it took would not be marked as taken.
-    if (watching || !isText(worker, 40)) {
+    if (!isText(worker, 40)) {
       const first = ['dead/', 'leased/', 'ready/'].flatMap((prefix) =>
         jobs.list({ prefix, limit: JOBS_SHOWN })
       )
@@ -130,10 +125,6 @@ export default {
       comet.reply(capability, job)
       this.waiting.shift()
     }
-  },
-
-  onDelete() {
-    return false
   }
 } satisfies ActiveObject<Queue, Payload, Incoming>
 

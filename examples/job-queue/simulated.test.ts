@@ -87,7 +87,8 @@ for (const [name, fault] of Object.entries(FAULTS))
     for (const afterMs of MOMENTS) {
       const key = `queue ${afterMs}`
       await ordered.put(key, { code })
-      for (const id of ['a', 'b', 'c']) await ordered.put(key, { value: { add: { id, work: 'work' } } })
+      for (const id of ['a', 'b', 'c'])
+        await ordered.put(key, { value: { add: { id, work: 'work' } }, update: true })
       const answers = await compete(network, { key, fault, afterMs }, (node, worker, sent) =>
         node.ordered.get<Job | null>(key, { payload: { worker }, ...sent })
       )
@@ -99,7 +100,7 @@ test('a retry at a new leader does not bring back a job that is done, and a seco
   await using network = await createTestNetwork()
   await network.nodes[0]!.ordered.put('queue', { code })
   const [leader, follower] = (await membersOf(network, 'queue')) as [TestNode, TestNode]
-  const adding = { value: { add: { id: 'job', work: 'work' } }, idempotencyKey: 'adding' }
+  const adding = { value: { add: { id: 'job', work: 'work' } }, update: true, idempotencyKey: 'adding' }
   await leader.ordered.put('queue', adding)
   await done(leader, 'job')
   leader.crash()
@@ -119,10 +120,13 @@ test('what is no job is refused, and so is one too many', async () => {
     { add: { id: 'a' } },
     { add: { id: 'a', work: 'x'.repeat(201) } }
   ])
-    await assert.rejects(node!.ordered.put('queue', { value }), { code: 'REFUSED' })
+    await assert.rejects(node!.ordered.put('queue', { value, update: true }), { code: 'REFUSED' })
   await node!.ordered.put('nearly full', { code, value: { added: 1_000_000 - 250 } })
   const addAll = (ids: readonly string[]) =>
-    node!.ordered.put('nearly full', { value: { add: ids.map((id) => ({ id, work: 'x'.repeat(200) })) } })
+    node!.ordered.put('nearly full', {
+      value: { add: ids.map((id) => ({ id, work: 'x'.repeat(200) })) },
+      update: true
+    })
   await addAll(Array.from({ length: 250 }, (_, at) => `${at}`.padEnd(40, '.')))
   await assert.rejects(addAll(['one more']), { code: 'REFUSED' })
 })

@@ -12,10 +12,9 @@ function topTen(entries) {
 export default {
   top: [], // the state: replicated and versioned
   onUpdate(entry) {
-    if (!isEntry(entry)) return null // refuses the put
+    if (!isEntry(entry)) return null // refuses the update
     this.top = topTen([...this.top, entry])
   },
   // Runs when concurrent versions meet, such as after a network partition.
-  onMerge: (versions) => ({ top: topTen(versions.flatMap(({ state }) => [state.top].flat().slice(0, 10))) }),
-  onDelete: () => false
+  onMerge: (versions) => ({ top: topTen(versions.flatMap(({ state }) => [state.top].flat().slice(0, 10))) })
 }

@@ -50,7 +50,7 @@ test('a version that a stranger forged during a partition is merged without its 
     const [maker, stranger] = [network.nodes[0]!, network.nodes[1]!]
     network.partition([stranger])
     await maker.put('scores', { code })
-    await maker.put('scores', { value: ada })
+    await maker.put('scores', { value: ada, update: true })
     await stranger.put('scores', { code, value: forged })
     network.heal()
     await network.advance('2m')

@@ -7,14 +7,14 @@ export default {
   user: null, // who signed the holder's request
   until: 0,
   token: 0,
-  onGet({ user = null, payload, watching }) {
+  onGet({ user = null, payload }) {
     const { who = user, forMs = 0, release } = payload ?? {}
-    const isAsking = !watching && forMs > 0 // what a watcher was granted would not be stored
+    const isAsking = forMs > 0
     if (isAsking && (typeof who !== 'string' || who.length > 64))
       throw new Error('say who asks: a name of at most 64 characters')
     const now = comet.getSystemTime()
     const isHolder = () => this.holder === who && this.user === user
-    if (!watching && isHolder() && release === this.token) this.until = 0
+    if (isHolder() && release === this.token) this.until = 0
     const isHeld = now < this.until
     if (isAsking && (!isHeld || isHolder())) {
       if (!isHeld) this.token++
@@ -23,9 +23,6 @@ export default {
     const { holder, until, token } = this
     if (now >= until) return { holder: null }
     return isHolder() ? { holder, until, token } : { holder, until }
-  },
-  onUpdate() {
-    return null
   },
   // A new lease under this key would begin with small tokens again.
   onDelete() {

@@ -31,7 +31,7 @@ export default {
     const [latest] = states.sort((a, b) => b.transfers - a.transfers || b.changedAt - a.changedAt)
     return { ...latest, until: Math.max(...states.map(({ until }) => until)) }
   },
-  // A put's ttl cannot prolong an object that onUpdate keeps, so the lease is a timer.
+  // An update has no ttl, so the lease is a timer.
   renew() {
     this.until = Date.now() + LEASE_MS
     comet.setTimer('lease', { at: this.until })

@@ -35,7 +35,7 @@ export type Change = { renew: true } | { address: string } | { to: string }
 
 /** The holder signs the request, so no other node can make it in the holder's name. */
 export function change(node: Node, ownedBy: string, name: string, user: User, value: Change) {
-  return node.put(`name/${name}`, { value, ownedBy, user })
+  return node.put(`name/${name}`, { value, ownedBy, user, update: true })
 }
 
 /** Readers know only the registrar's public key. They follow its fixes, and never get a stranger's object. */

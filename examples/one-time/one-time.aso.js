@@ -8,16 +8,13 @@ export default {
   onPut() {
     return this.limit >= 1 && this.limit <= MOST && this.reads === 0 ? this : null
   },
-  onGet({ watching }) {
-    if (watching || this.value === null) return null // a read by a watcher would not be counted
+  onGet() {
+    if (this.value === null) return null
     const { value } = this
     if (++this.reads >= this.limit) this.value = null
     return value
   },
-  onUpdate() {
-    return null
-  },
-  // Otherwise whoever has read the value could put it back, and its recipient would not notice.
+  // Otherwise a reader at the creator's node could put the value back, and its recipient would not notice.
   onDelete() {
     return false
   }

@@ -34,13 +34,13 @@ test('a retry gets the value again after all nodes have crashed, and nobody else
   assert.equal((await there!.ordered.get('once', { idempotencyKey: 'mine' })).value, SECRET)
 })
 
-test('a watch counts as one read, and watchers who were there before the value are not shown it', async () => {
+test('a watcher is not shown the value, and uses up no read', async () => {
   await using network = await createTestNetwork()
   const { ordered } = network.nodes[0]!
   const watches = network.nodes.map((node) => node.ordered.watch('once'))
   await Promise.all(watches.map((watch) => watch.next()))
   await ordered.put('once', { code, value: { value: SECRET } })
-  for (const watch of watches) assert.equal((await watch.next()).value?.value, null)
-  assert.equal((await ordered.watch('once').next()).value?.value, SECRET)
-  assert.equal((await ordered.get('once')).value, null)
+  for (const watch of [...watches, ordered.watch('once')])
+    assert.equal((await watch.next()).value?.error?.code, 'METHOD_WRITES')
+  assert.equal((await ordered.get('once')).value, SECRET)
 })

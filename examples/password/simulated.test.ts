@@ -43,12 +43,16 @@ test('after changes on both sides of a split the latest wins, and the old passwo
   const [here, , , , , there] = network.nodes
   await here!.put('safe', { code, value: VALUE })
   // Raise this side's version counter, so that its versions sort after the other side's although they are older.
-  for (const secret of ['a', 'b']) await here!.put('safe', { value: { password: 'correct horse', secret } })
+  for (const secret of ['a', 'b'])
+    await here!.put('safe', { value: { password: 'correct horse', secret }, update: true })
   await network.advance('1m')
   network.partition(network.nodes.slice(0, 3))
-  await here!.put('safe', { value: { password: 'correct horse', next: 'earlier' } })
+  await here!.put('safe', { value: { password: 'correct horse', next: 'earlier' }, update: true })
   await network.advance('1s')
-  await there!.put('safe', { value: { password: 'correct horse', next: 'later', secret: 'the key' } })
+  await there!.put('safe', {
+    value: { password: 'correct horse', next: 'later', secret: 'the key' },
+    update: true
+  })
   network.heal()
   await network.advance('2m')
   for (const node of network.nodes) {

@@ -10,9 +10,6 @@ export default {
   published: {}, // name → news; names sort by time
   waiting: [], // capabilities
   owed: [], // children that do not have the latest news yet
-  onPut() {
-    comet.clearTimer('tick') // it has a timer only while a child lacks news
-  },
   onGet({ capability, payload }) {
     if (payload === 'count') return this.waiting.length
     const news = Object.entries(this.published).filter(([name]) => !payload?.seen?.includes(name))
@@ -31,9 +28,6 @@ export default {
     this.owed = [...this.children]
     await this.spread()
     return this
-  },
-  onDelete() {
-    return false
   },
   onTimer() {
     return this.spread()

@@ -21,11 +21,11 @@ export async function runExample(print: Print): Promise<void> {
       const waiting = LEAVES.map((leaf, at) => nodes[at % 3]!.get(leaf, { wait: '30s' }))
       const isAwaited = async (leaf: string) => (await nodes[0]!.get(leaf, { payload: 'count' })).value === 1
       await until(async () => (await Promise.all(LEAVES.map(isAwaited))).every((is) => is), 'all to wait')
-      await nodes[1]!.put('root', { value: { news: 'rain' } })
+      await nodes[1]!.put('root', { value: { news: 'rain' }, update: true })
       for (const [at, asked] of waiting.entries())
         print(`${LEAVES[at]} hears ${Object.values((await asked).value as object).join(', ')}`)
       print(
-        `somebody else publishes at a leaf: ${await codeOf(nodes[2]!.put('leaf 1', { value: { news: 'a fake' } }))}`
+        `somebody else publishes at a leaf: ${await codeOf(nodes[2]!.put('leaf 1', { value: { news: 'a fake' }, update: true }))}`
       )
     },
     { operatorKeys: OPERATORS }

@@ -16,7 +16,7 @@ async function plant(node: TestNode): Promise<void> {
   await at('root', { children: ['west', 'east'] })
 }
 
-const publish = (node: TestNode, news: string) => node.put('root', { value: { news } })
+const publish = (node: TestNode, news: string) => node.put('root', { value: { news }, update: true })
 
 async function heard({ nodes }: TestNetwork): Promise<string[]> {
   const values = await Promise.all(LEAVES.map(async (leaf) => (await nodes[0]!.get(leaf)).value as object))

@@ -24,9 +24,6 @@ export default {
     this.waiting = []
     return this
   },
-  onDelete() {
-    return false
-  },
   onMerge(siblings) {
     this.published = this.latest(Object.assign({}, ...siblings.map(({ state }) => state.published)))
     this.waiting = [...new Set(siblings.flatMap(({ state }) => state.waiting))].slice(-MOST)

@@ -24,13 +24,13 @@ export async function runExample(print: Print): Promise<void> {
     const waiting = subscribers.map((seen, at) => subscribe(others[at % others.length]!, seen))
     const count = async () => (await publisher!.get('weather', { payload: 'count' })).value
     await until(async () => (await count()) === subscribers.length, 'all to wait')
-    await publisher!.put('weather', { value: { news: 'rain' } })
+    await publisher!.put('weather', { value: { news: 'rain' }, update: true })
     await Promise.all(waiting)
     const heard = () => new Set(subscribers.map((seen) => [...seen.values()].join(', ')))
     print(`${subscribers.length} wait; all of them hear: ${[...heard()].join(' | ')}`)
 
-    await publisher!.put('weather', { value: { news: 'snow' } })
-    await publisher!.put('weather', { value: { news: 'hail' } })
+    await publisher!.put('weather', { value: { news: 'snow' }, update: true })
+    await publisher!.put('weather', { value: { news: 'hail' }, update: true })
     await Promise.all(subscribers.map((seen, at) => subscribe(others[at % others.length]!, seen)))
     print(`two more are published while nobody waits; asking again, all know: ${[...heard()].join(' | ')}`)
   })

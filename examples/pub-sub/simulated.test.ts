@@ -27,7 +27,7 @@ class Subscriber {
   }
 }
 
-const publish = (node: TestNode, news: string) => node.put('topic', { value: { news } })
+const publish = (node: TestNode, news: string) => node.put('topic', { value: { news }, update: true })
 
 test('hundreds of subscribers are answered by one event', async () => {
   await using network = await createTestNetwork()

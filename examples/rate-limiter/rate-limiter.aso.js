@@ -5,10 +5,9 @@ const MOST = 200 // buckets
 export default {
   perSecond: 1,
   burst: 5,
-  onGet({ id, user, payload, watching }) {
+  onGet({ id, user, payload }) {
     const { who = user ?? id, cost = 1 } = payload ?? {}
-    // What a watcher takes would not be stored.
-    if (watching || !Number.isInteger(cost) || cost < 1 || cost > this.burst) return { allowed: false }
+    if (!Number.isInteger(cost) || cost < 1 || cost > this.burst) return { allowed: false }
     const now = comet.getSystemTime()
     local.buckets = this.notFull(local.buckets ?? {}, now)
     const name = comet.hash(JSON.stringify([user, who])).slice(0, 32) // short, and never a name like __proto__
@@ -18,13 +17,6 @@ export default {
     if (!(name in local.buckets) && Object.keys(local.buckets).length >= MOST) return { allowed: false }
     local.buckets[name] = [tokens - cost, now]
     return { allowed: true, left: Math.floor(tokens - cost) }
-  },
-  onUpdate() {
-    return null
-  },
-  // A new limiter under this key would begin with full buckets.
-  onDelete() {
-    return false
   },
   filled(bucket, now) {
     if (bucket === undefined) return this.burst

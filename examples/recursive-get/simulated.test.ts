@@ -44,7 +44,7 @@ test('a path of more than eight hops, or a cycle, ends with a reason', async () 
   assert.deepEqual(await look(nodes[1]!, ...down(8)), { value: 8 })
   assert.deepEqual(await look(nodes[1]!, ...down(9)), { missing: 'down', because: 'CALLS_NESTED' })
 
-  await nodes[0]!.put('folder 2', { value: { name: 'down', key: 'folder 1' } })
+  await nodes[0]!.put('folder 2', { value: { name: 'down', key: 'folder 1' }, update: true })
   const answer = (await look(nodes[1]!, ...down(4))) as { readonly because?: string }
   assert.equal(answer.because, 'TIMEOUT')
   assert.deepEqual(await look(nodes[1]!, 'down'), { value: 1 })

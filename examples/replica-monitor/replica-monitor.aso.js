@@ -9,11 +9,10 @@ export default {
     comet.setTimer('visit', { every: this.everyMs })
     return this
   },
-  onGet({ id, payload, object, watching }) {
-    if (watching) return null // a read by a watcher would not be counted
+  onGet({ id, payload, object }) {
+    if (payload === 'replicas') return this.replicas
     local.readers ??= {}
     if (object === comet.getASOKey()) return local.readers // asked by another replica
-    if (payload === 'replicas') return this.replicas
     local.readers[id] = (local.readers[id] ?? 0) + 1
     return this.value
   },

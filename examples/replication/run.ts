@@ -19,7 +19,7 @@ export async function runExample(print: Print): Promise<void> {
       await until(async () => (await roles()).length === 6, 'the copies')
       print(`who holds it: ${(await roles()).join(', ')}`)
       const before = rounds(nodes)
-      await alice!.put('letter', { value: { value: 'two' } })
+      await alice!.put('letter', { value: { value: 'two' }, update: true })
       await until(() => rounds(nodes) >= before + 3 * 3, 'the copies to follow')
       print('the object changes, and the copies follow')
       const homes = (await alice!.lookup('letter')).slice(0, 3)

@@ -29,10 +29,10 @@ for (const [first, later] of [
     await nodes[0]!.put('letter', { code, value: { value: 'one' } })
     await advance('12m')
     network.partition(nodes.slice(0, 4))
-    await nodes[first]!.put('letter', { value: { value: 'two' } })
-    await nodes[first]!.put('letter', { value: { value: 'three' } })
+    await nodes[first]!.put('letter', { value: { value: 'two' }, update: true })
+    await nodes[first]!.put('letter', { value: { value: 'three' }, update: true })
     await advance('12m')
-    await nodes[later]!.put('letter', { value: { value: 'four' } })
+    await nodes[later]!.put('letter', { value: { value: 'four' }, update: true })
     await advance('12m')
     network.heal()
     await advance('25m')
@@ -50,7 +50,7 @@ test('after a deletion no copy stays or comes back', async () => {
   const { nodes, advance } = network
   await nodes[0]!.put('letter', { code, value: { value: 'one' } })
   await advance('12m')
-  await nodes[3]!.delete('letter')
+  await nodes[0]!.delete('letter')
   await advance('45m')
   assert.deepEqual(
     network.replicas('letter').flatMap(({ versions }) => versions.filter(({ state }) => state !== undefined)),

@@ -5,12 +5,10 @@ export default {
   onPut() {
     comet.setTimer('burn', { after: '1d' }) // in case nobody reads it
   },
-  onGet({ watching }) {
-    if (watching) return null // a watcher's read would not be counted
+  onGet() {
     if (++this.reads === 1) comet.setTimer('burn', { after: '2s' })
     return `${this.text} You are reader ${this.reads}.`
   },
-  onUpdate: () => null, // refuses puts, whose code could read the text
   onTimer() {
     comet.deleteSelf()
   }

@@ -20,6 +20,22 @@ test('the first read starts the countdown, and a crash of its node does not stop
   assert.equal((await other.get('message')).found, false)
 })
 
+test('a stranger can neither read the message unnoticed, nor change or delete it', async () => {
+  await using network = await createTestNetwork({ open: true, story: false })
+  const [author, stranger] = [network.nodes[0]!, network.nodes[1]!]
+  await author.put('message', { code })
+  const other = 'export default {}'
+  for (const attempt of [
+    () => stranger.deploy('message', { code: other, dryRun: true }),
+    () => stranger.put('message', { code: other }),
+    () => stranger.put('message', { value: { text: 'A fake.' }, update: true }),
+    () => stranger.delete('message')
+  ])
+    await assert.rejects(attempt, { code: 'REFUSED' })
+  assert.equal((await stranger.watch('message').next()).value?.error?.code, 'METHOD_WRITES')
+  assert.equal((await author.get('message')).value, 'Burn after reading. You are reader 1.')
+})
+
 test('a message that nobody reads is gone after a day', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!

@@ -3,13 +3,6 @@
 export default {
   items: {}, // tag → item
   removed: {}, // tag → true
-  // If no replica can be reached, a put with the code makes a new cart, which is merged with the old one later.
-  onPut() {
-    const { add, remove } = this
-    delete this.add
-    delete this.remove
-    return this.onUpdate({ add, remove })
-  },
   onUpdate({ add, remove }) {
     if (add !== undefined && (typeof add !== 'string' || add.length > 100)) return null
     if (add !== undefined) this.items[`${Math.random()}`] = add

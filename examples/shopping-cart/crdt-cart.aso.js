@@ -1,13 +1,6 @@
 // crdt-cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no merge loses it. A removal only removes what its side has seen.
 export default {
   items: crdt.set(),
-  // If no replica can be reached, a put with the code makes a new cart, which is merged with the old one later.
-  onPut() {
-    const { add, remove } = this
-    delete this.add
-    delete this.remove
-    return this.onUpdate({ add, remove })
-  },
   onUpdate({ add, remove }) {
     if (add !== undefined && (typeof add !== 'string' || add.length > 100)) return null
     if (add !== undefined) this.items.add(add)

@@ -13,7 +13,7 @@ const ALONE = { nodes: 6, n: 3, r: 1, w: 1 } as const
 const SETTLED = '2m'
 
 async function add(node: TestNode, ...items: readonly string[]): Promise<void> {
-  for (const item of items) await node.put('cart', { value: { add: item } })
+  for (const item of items) await node.put('cart', { value: { add: item }, update: true })
 }
 
 /** The cart, which all nodes must agree on. */
@@ -39,15 +39,19 @@ test('the cart has the items of both sides of a split at every node', async () =
   }
 })
 
-test('an item put together with the code is not lost if no replica can be reached', async () => {
+test('an item can be added without any replica, once the code is put again', async () => {
   await using network = await createTestNetwork({ nodes: 9 })
   const { nodes, advance } = network
-  await nodes[0]!.put('cart', { code, value: { add: 'scones' } })
+  await nodes[0]!.put('cart', { code })
+  await add(nodes[0]!, 'scones')
   const homes = network.replicas('cart').map(({ node }) => node)
   network.partition(nodes.filter(({ id }) => homes.includes(id)))
   await advance('30s')
   const without = nodes.filter(({ id }) => !homes.includes(id))
-  for (const [at, node] of without.entries()) await node.put('cart', { code, value: { add: `tea ${at}` } })
+  for (const [at, node] of without.entries()) {
+    await node.put('cart', { code })
+    await add(node, `tea ${at}`)
+  }
   network.heal()
   await advance('2m')
   assert.deepEqual(await seen(network), ['scones', ...without.map((_, at) => `tea ${at}`)])
@@ -61,9 +65,9 @@ test('a removal after a split removes only items that its side has seen', async 
   await add(here, 'scones', 'tea')
   await advance(SETTLED)
   network.partition(nodes.slice(0, 3))
-  await here.put('cart', { value: { remove: 'scones' } })
+  await here.put('cart', { value: { remove: 'scones' }, update: true })
   await add(there, 'cake', 'tea')
-  await here.put('cart', { value: { remove: 'tea' } })
+  await here.put('cart', { value: { remove: 'tea' }, update: true })
   network.heal()
   await advance(SETTLED)
   assert.deepEqual(await seen(network), ['cake', 'tea'])

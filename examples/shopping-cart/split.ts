@@ -36,11 +36,11 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
       [there, 'cake']
     ] as const) {
       await node.put('cart', { code })
-      await node.put('cart', { value: { add: 'scones' } })
-      await node.put('cart', { value: { add: item } })
+      await node.put('cart', { value: { add: 'scones' }, update: true })
+      await node.put('cart', { value: { add: item }, update: true })
       await node.put('plain', { value: [item] })
     }
-    await there.put('cart', { value: { remove: 'scones' } })
+    await there.put('cart', { value: { remove: 'scones' }, update: true })
     print('two nodes that do not know of each other: one adds scones and tea, the other scones and cake,')
     print('and the other takes its scones out again')
 

@@ -39,14 +39,14 @@ test('a stranger’s password object stays beside the real one, and can block it
   await stranger.put('k', { code: password, value: { password: 'mine', secret: 'a fake' } })
   assert.deepEqual(await answersTo('sesame'), [null, 'the map'])
   assert.deepEqual(await answersTo('mine'), ['a fake', null])
-  await assert.rejects(maker.put('k', { value: { password: 'sesame', secret: 'new' } }), { code: 'REFUSED' })
+  await assert.rejects(maker.put('k', { value: { password: 'sesame', secret: 'new' }, update: true }), {
+    code: 'REFUSED'
+  })
 })
 
 test('a stranger’s access log is not merged with the real one, even with a forged owner', async (t) => {
   const { maker, stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
-  // Over a plain value onPut does not run, so the stranger chooses the whole state.
-  const { context } = await stranger.put('k', { value: 0 })
-  await stranger.put('k', { code: accessLog, value: { value: 'a fake', owner: maker.id }, context })
+  await stranger.put('k', { code: accessLog, value: { value: 'a fake', owner: maker.id } })
   assert.deepEqual(await answersTo(''), ['a fake', 'real'])
 })
 

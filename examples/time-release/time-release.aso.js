@@ -18,9 +18,6 @@ export default {
   onTimer() {
     comet.deleteSelf()
   },
-  onUpdate() {
-    return null // the value cannot be changed
-  },
   onDelete() {
     return false // or a bidder could replace an open bid with a better one
   }

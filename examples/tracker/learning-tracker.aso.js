@@ -9,13 +9,12 @@ const DOUBT_MS = 20 // smallest median difference that is corrected
 
 export default {
   peers: {}, // name → address, coordinates, and the time of the last announcement
-  onGet({ id, address, coordinates, payload, watching }) {
+  onGet({ id, address, coordinates, payload }) {
     const now = comet.getSystemTime()
     const name = payload?.name === undefined ? id : nameOf(payload.name)
     const known = this.peers[name]
     const said = coordinates ?? payload?.coordinates
     const place = said || !known ? placeOf(said) : known
-    if (watching) return known && local.reports ? this.nearest(name) : [] // a watcher only looks
     if (payload?.leaves) delete this.peers[name]
     if (payload?.leaves) return []
     // The reports are in `local`, because the other replicas can do without them.
@@ -89,8 +88,6 @@ export default {
     if (names.length < PEERS) return
     delete this.peers[names.reduce((a, b) => (this.peers[b].at < this.peers[a].at ? b : a))]
   },
-  onUpdate: () => null,
-  onDelete: () => false,
   // The latest announcement of each peer wins. A peer for which there is no room will announce itself again within minutes.
   onMerge(siblings) {
     let room = PEERS - Object.keys(this.peers).length

@@ -7,13 +7,12 @@ const FRESH_MS = 300_000 // an announcement this young is not written again
 
 export default {
   peers: {}, // name → address, coordinates, and the time of the last announcement
-  onGet({ id, address, coordinates, payload, watching }) {
+  onGet({ id, address, coordinates, payload }) {
     const now = comet.getSystemTime()
     const name = payload?.name === undefined ? id : nameOf(payload.name)
     const known = this.peers[name]
     const said = coordinates ?? payload?.coordinates
     const place = said || !known ? placeOf(said) : known
-    if (watching) return this.nearest(name, place) // a watcher only looks
     if (payload?.leaves) delete this.peers[name]
     else if (known === undefined || now - known.at > FRESH_MS) {
       if (known === undefined) this.forget(now)
@@ -36,8 +35,6 @@ export default {
     if (names.length < PEERS) return
     delete this.peers[names.reduce((a, b) => (this.peers[b].at < this.peers[a].at ? b : a))]
   },
-  onUpdate: () => null,
-  onDelete: () => false,
   // The latest announcement of each peer wins. A peer for which there is no room will announce itself again within minutes.
   onMerge(siblings) {
     let room = PEERS - Object.keys(this.peers).length

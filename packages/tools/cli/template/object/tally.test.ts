@@ -11,10 +11,10 @@ test('adds up what is put, through whichever node', async (t) => {
   t.after(() => network.close())
   const [here, there] = network.nodes
   await here!.deploy('tally', { code })
-  await here!.put('tally', { value: { add: 2 } })
-  assert.equal((await there!.put('tally', { value: { add: 3 } })).value, 5)
+  await here!.put('tally', { value: { add: 2 }, update: true })
+  assert.equal((await there!.put('tally', { value: { add: 3 }, update: true })).value, 5)
   assert.deepEqual((await there!.get('tally')).value, { total: 5, gets: 1 })
-  await assert.rejects(there!.put('tally', { value: 'three' }), { code: 'REFUSED' })
+  await assert.rejects(there!.put('tally', { value: 'three', update: true }), { code: 'REFUSED' })
 })
 
 test('gets new code from its maker, and from nobody else', async (t) => {
@@ -22,7 +22,7 @@ test('gets new code from its maker, and from nobody else', async (t) => {
   t.after(() => network.close())
   const [maker, other] = network.nodes
   await maker!.deploy('tally', { code })
-  await other!.put('tally', { value: { add: 7 } })
+  await other!.put('tally', { value: { add: 7 }, update: true })
   const newer = code.replace('total:', 'sum:')
   await assert.rejects(other!.deploy('tally', { code: newer }), { code: 'REFUSED' })
   await maker!.deploy('tally', { code: newer })
@@ -38,7 +38,10 @@ test('loses nothing of what both sides of a split add', async (t) => {
   await network.advance('1m')
 
   network.partition(network.nodes.slice(0, 3))
-  await Promise.all([here!.put('tally', { value: { add: 1 } }), there!.put('tally', { value: { add: 10 } })])
+  await Promise.all([
+    here!.put('tally', { value: { add: 1 }, update: true }),
+    there!.put('tally', { value: { add: 10 }, update: true })
+  ])
   network.heal()
   await network.advance('2m')
 
