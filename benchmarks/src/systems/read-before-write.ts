@@ -1,5 +1,5 @@
 // A benchmark client that keeps each key's context (the versions that it has seen), as an application should. A put with the context
-// replaces those versions. A put without it would add a concurrent version, a sibling.
+// replaces those versions, and stands beside any others as a sibling: it is Dynamo's put.
 //
 // After puts of one key that overlapped, and after a failed put, the client does not know all siblings. It then gets the key before the
 // next put. It does the same when a put is refused because the object has too many siblings.

@@ -572,9 +572,14 @@ export const FIELDS = {
     ),
     popularity: real(0, [0, 5, 'from 0 to 5'], 'The Zipf exponent of the objects’ popularity; 0: uniform.'),
     republish: interval(0, 'How often each object is stored again, at the nodes that a lookup then finds.'),
-    puts: share(0, [0, 1, 'up to 100 %'], 'Share of the requests that are puts.', {
-      only: NODES
-    }),
+    puts: share(
+      0,
+      [0, 1, 'up to 100 %'],
+      'Share of the requests that are puts. With a program, they go to its onUpdate.',
+      {
+        only: NODES
+      }
+    ),
     payload: field<string | undefined>(
       'The argument of each get, as text or JSON. The handler reads it as `caller.payload`.',
       'a text that does not begin with /',

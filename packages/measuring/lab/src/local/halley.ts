@@ -6,7 +6,7 @@ import { steadyMs } from '@halley/clock'
 import { defined, OPEN_ON_LOOPBACK } from '@halley/model'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
-import { createNode, type HalleyError } from 'halley'
+import { createNode, type HalleyError, type PutOptions } from 'halley'
 import type { Settings } from '../experiment/settings.ts'
 import type { LoggedFailure } from '../objects/collector.ts'
 import { paddingOf, readProgram } from '../objects/program.ts'
@@ -48,6 +48,12 @@ export async function startHalley(
     ...networkOf(settings),
     ...defined(quorum)
   })
+  const putOf = ({ bytes, context }: Request & { kind: 'put' }): PutOptions => {
+    if (code === undefined) return { value: new Uint8Array(bytes), ...(context !== undefined && { context }) }
+    // The first put creates the object, and later ones go to its onUpdate.
+    const value = paddingOf(settings, bytes)
+    return context === undefined ? { code, value } : { value, update: true }
+  }
   const execute = async (request: Request): Promise<Omit<Outcome, 'ms'>> => {
     if (request.kind === 'lookup') throw new Error('a node of Halley is asked for objects')
     if (request.kind === 'get') {
@@ -60,10 +66,7 @@ export async function startHalley(
       const { numbers, nodes } = contentOf(value ?? null, (text) => PEER_ID.test(text))
       return { ...known, numbers, named: nodes }
     }
-    const value = new Uint8Array(request.bytes)
-    const known = request.context === undefined ? {} : { context: request.context }
-    const what = code === undefined ? { value } : { code, value: paddingOf(settings, request.bytes) }
-    const { coordinator, context } = await node.put(request.key, { ...what, ...known })
+    const { coordinator, context } = await node.put(request.key, putOf(request))
     return { coordinator, context }
   }
   return {

@@ -400,11 +400,13 @@ class Run {
     const size = this.#script.sizeOf(object)
     const context = this.#users.contextOf(key)
     const code = this.#programs?.source
-    const value =
-      code === undefined
-        ? encodeValue(new Uint8Array(size), 'the value', PLAIN_VALUE_BYTES)
-        : encodeValue(paddingOf(this.#settings, size))
-    return { op, key, value, ...(code !== undefined && { code }), ...(context && { context }) }
+    if (code === undefined) {
+      const value = encodeValue(new Uint8Array(size), 'the value', PLAIN_VALUE_BYTES)
+      return { op, key, value, context: context ?? EMPTY_VECTOR }
+    }
+    // The first put creates the object, and later ones go to its onUpdate.
+    const value = encodeValue(paddingOf(this.#settings, size))
+    return context === undefined ? { op, key, value, code } : { op, key, value, update: true }
   }
 
   #listen(event: TraceEvent): void {
