@@ -41,6 +41,11 @@ test('a node starts, answers every command, and stops cleanly on SIGTERM', async
   const gone = await captured('get', 'greeting', ...at)
   assert.equal(gone.code, 1)
   assert.match(gone.err, /NOT_FOUND/)
+  const absent = await captured('get', 'twice', ...at, '--json')
+  const { context } = JSON.parse(absent.out || absent.err).error
+  for (const value of ['1', '2'])
+    await captured('put', 'twice', '--value', value, '--context', context, ...at)
+  assert.match((await captured('get', 'twice', ...at)).out, /^2 concurrent versions/)
   assert.equal((await captured('put', 'nothing', '--value', 'null', ...at)).code, 0)
   assert.equal(JSON.parse((await captured('get', 'nothing', ...at, '--json')).out).value, null)
   const large = join(node.data, 'large.json')

@@ -71,8 +71,14 @@ async function openConsole(t: TestContext, node: string, hash = '#objects'): Pro
   return page
 }
 
-async function send(node: string, method: string, path: string, value?: unknown): Promise<Response> {
-  const headers = { 'content-type': 'application/json' }
+async function send(
+  node: string,
+  method: string,
+  path: string,
+  value?: unknown,
+  more = {}
+): Promise<Response> {
+  const headers = { 'content-type': 'application/json', ...more }
   return fetch(node + path, {
     method,
     ...(value !== undefined && { headers, body: JSON.stringify({ value }) })
@@ -140,12 +146,13 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
   })
 
   await t.test('changes appear, and concurrent versions are merged', async () => {
+    const ofNothing = (await send(other, 'GET', '/v1/objects/cart')).headers.get('halley-context')
     await send(node, 'PUT', '/v1/objects/cart', ['apples'])
     await page.goto(`${node}/console#objects/cart`)
     await page.getByText('"apples"').waitFor()
     await send(other, 'PUT', '/v1/objects/cart?set=true', ['apples', 'pears'])
     await page.locator('.changes ins', { hasText: 'pears' }).waitFor()
-    await send(other, 'PUT', '/v1/objects/cart', ['plums'])
+    await send(other, 'PUT', '/v1/objects/cart', ['plums'], { 'halley-context': ofNothing })
     await page.getByText('2 concurrent versions').waitFor()
     // Siblings are in the order of their writers' ids, which are random.
     const cells = await page.locator('.comparison tbody tr > *').allInnerTexts()
@@ -726,12 +733,8 @@ test('the console pages through the rows of an object, and follows them [release
     headers: { 'content-type': 'text/javascript' },
     body: code
   })
-  await send(
-    node,
-    'PUT',
-    '/v1/ordered/shelf',
-    Array.from({ length: 25 }, (_, at) => `row/${10 + at}`)
-  )
+  const keys = Array.from({ length: 25 }, (_, at) => `row/${10 + at}`)
+  await send(node, 'PUT', '/v1/ordered/shelf', keys, { 'halley-update': 'true' })
   const page = await openConsole(t, node)
   await page.goto(`${node}/console#objects.ordered/shelf`)
   const row = (key: string) => page.locator('figcaption', { hasText: key })
@@ -742,7 +745,9 @@ test('the console pages through the rows of an object, and follows them [release
   assert.equal(await row('row/').count(), 5)
   await page.getByLabel('Rows whose keys begin with').fill('<img')
   await page.getByText('No rows match.').waitFor()
-  await send(node, 'PUT', '/v1/ordered/shelf', [EVIL])
+  await page.getByRole('button', { name: 'Put' }).click()
+  await page.getByLabel('Value, as JSON').fill(JSON.stringify([EVIL]))
+  await page.getByRole('dialog').getByRole('button', { name: 'Put' }).click()
   await row('<img src=x').waitFor()
   await page.getByText('26 rows').waitFor()
 })

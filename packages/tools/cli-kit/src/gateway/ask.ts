@@ -315,6 +315,9 @@ async function bodyOf(
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
   // The error of a method keeps its own message, and its code says nothing about the node.
   if (typeof details.method === 'string') throw new CliError(String(code), String(message), details)
+  // A get that finds nothing has a context too.
+  const context = response.headers['halley-context']
+  if (code === 'NOT_FOUND' && typeof context === 'string') details.context = context
   if (typeof code === 'string' && typeof message === 'string')
     throw new CliError(code, `${message}${positionOf(message, details)}`, details)
   if (!FROM_PROXY.has(status)) throw notANode(node, status, outcomeOf(apiRequest))

@@ -38,7 +38,7 @@ export function addGet(program: Command, terminal: Terminal): void {
   program
     .command('get')
     .description(
-      'Read an object. This prints the result of its onGet handler, or its state if it has no such handler.'
+      'Read an object. This prints the result of its onGet handler, or its state if it has no such handler. With --json, NOT_FOUND has a context too.'
     )
     .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
@@ -96,7 +96,7 @@ function showSiblings({ body }: Reply, advice: readonly string[]): string {
   ].join('\n')
 }
 
-/** Advice on how to merge siblings. Putting a value over them would remove their code, if they have any. */
+/** Advice on how to merge siblings. It depends on whether they have code. */
 async function mergeAdvice(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
   const { body } = await askObject(options, key, { method: 'GET', path: '/inspect' })
   const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(
@@ -112,12 +112,12 @@ async function mergeAdvice(options: ObjectOptions, key: string, context = ''): P
     return [
       'They have code. With crdt fields or an onMerge in it, this makes one version of them:',
       `  halley deploy ${quoted(key)} FILE`,
-      'Or combine their states yourself, and put the code with the result:',
-      `  halley put ${quoted(key)} --code FILE --value … --context ${context}`
+      'So does an update after which their onUpdate leaves the same state in each:',
+      `  halley put ${quoted(key)} --value … --update`
     ]
   return [
     'An object with code has a value beside it. This gives VALUE to its onUpdate, and removes the value beside it:',
-    `  halley set ${quoted(key)} VALUE`
+    `  halley set ${quoted(key)} VALUE --update`
   ]
 }
 

@@ -56,7 +56,7 @@ export interface Stored {
   readonly usage?: Usage
 }
 
-/** Puts an object under a free key. The condition keeps a retry from adding a sibling. */
+/** Puts an object under a free key. A retry may find it there already. */
 export async function create(node: Node, key: string, code: string): Promise<Stored> {
   const put = { method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body: { code } } as const
   const stored = await request(node, put).catch(unless('PRECONDITION_FAILED'))

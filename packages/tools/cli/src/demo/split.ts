@@ -44,7 +44,7 @@ async function bookOnBothSides(network: TestNetwork, kind: keyof typeof MORALS, 
     [3, many, 'Ben']
   ] as const) {
     const { answer, why } = await objectsOf(node)
-      .put('seat', { value: name })
+      .put('seat', { value: name, update: true })
       .then(
         ({ value }) => ({ answer: String(value), why: undefined }),
         ({ code, message }: HalleyError) => ({ answer: code, why: message })

@@ -25,7 +25,7 @@ function isComplete({ members, outgoing }: GroupView): boolean {
 }
 
 export async function drawTickets(through: readonly Child[], narrator: Narrator): Promise<void> {
-  const put = { method: 'PUT', path: PATH, body: { value: null } } as const
+  const put = { method: 'PUT', path: PATH, body: { value: null }, update: true } as const
   const replies = await Promise.all(through.map((node) => request(node, put)))
   const numbers = replies.map(({ value }) => value)
   narrator.event('tickets', { numbers })

@@ -114,8 +114,8 @@ const CALLER: readonly Completion[] = Object.entries({
 const HANDLERS: readonly Completion[] = Object.entries({
   'onGet(caller)': 'Runs on each get, and returns the reply',
   'onPut(caller)': 'Runs when the object is created. Return null to refuse',
-  'onUpdate(incoming, caller)': 'Runs when a client writes to the object. Return null to refuse',
-  'onDelete(caller)': 'Runs when a client deletes the object. Return false to refuse',
+  'onUpdate(incoming, caller)': 'Runs when a client updates the object. Return null to refuse',
+  'onDelete(caller)': 'Runs when a client deletes the object. Return true to allow it',
   'onTimer(timer)': 'Runs when a timer is due',
   'onMerge(siblings)': 'Merges concurrent versions into one state',
   'onUpgrade(previous, caller)': 'Runs when the object gets new code',

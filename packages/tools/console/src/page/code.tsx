@@ -48,12 +48,16 @@ const EVENTS: Readonly<
   update: {
     handler: 'onUpdate',
     takes: ['incoming', 'Value to put'],
-    without: 'the put replaces the object'
+    without: 'the update is refused'
   },
   put: { handler: 'onPut', takes: ['payload', 'Payload'], without: 'the object is stored as it is' },
   timer: { handler: 'onTimer', without: 'nothing happens' },
   merge: { handler: 'onMerge', takes: ['siblings', 'Versions'], without: 'the versions are not merged' },
-  delete: { handler: 'onDelete', takes: ['payload', 'Payload'], without: 'the object is deleted' },
+  delete: {
+    handler: 'onDelete',
+    takes: ['payload', 'Payload'],
+    without: 'only its creator may delete the object'
+  },
   upgrade: {
     handler: 'onUpgrade',
     takes: ['previous', 'Previous state'],

@@ -247,7 +247,7 @@ function useChanges(name: string, isPolled: boolean | undefined, reload: () => P
 
 const RUNS: Readonly<Record<string, string>> = {
   onPut: 'when the object is created',
-  onUpdate: 'when a client writes to it',
+  onUpdate: 'when a client updates it',
   onUpgrade: 'when it gets new code',
   onGet: 'each time it is read',
   onDelete: 'before it is deleted',
@@ -314,7 +314,7 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
       <RequestButton label="Delete" title="Delete the object?" verb="Delete" isDanger send={remove}>
         <p>
           <KeyName name={name} /> will be deleted from all nodes
-          {isActive ? ', unless its onDelete refuses' : ''}.
+          {isActive ? ', if its onDelete allows that or, without one, this node is its creator' : ''}.
         </p>
       </RequestButton>
       {isPutting && (

@@ -67,8 +67,9 @@ export function PutDialog(props: PutDialogProps) {
   )
 }
 
-/** The precondition that prevents a lost update. An active object handles concurrent puts itself. */
+/** The precondition that prevents a lost update. An object with code takes a value only as an update, and
+ * handles concurrent ones itself. */
 function conditionOf({ context, isActive }: PutDialogProps): Record<string, string> {
-  if (isActive) return {}
+  if (isActive) return { 'halley-update': 'true' }
   return context === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${context}"` }
 }

@@ -52,8 +52,8 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
   const objects = node && objectsAt(node, request)
   switch (request.do) {
     case 'put': {
-      const { value } =
-        (await objects?.put(key, { value: parseJson(request.value ?? 'null', 'the value') })) ?? {}
+      const incoming = parseJson(request.value ?? 'null', 'the value')
+      const { value } = (await objects?.put(key, { value: incoming, update: true })) ?? {}
       return value === undefined ? undefined : toJson(value)
     }
     case 'get':

@@ -25,7 +25,7 @@ import { errorIn, showValue } from './show.ts'
 
 const HELP = [
   ['get [PAYLOAD]', 'get the object'],
-  ['put VALUE', 'put a value over it, such as {add: 2}, 5 or some text'],
+  ['put VALUE', 'give a value to its onUpdate, such as {add: 2}, 5 or some text'],
   ['delete [PAYLOAD]', 'delete it'],
   ['as [USER] [CLAIMS]', 'act as a user from now on, such as ann {role: "admin"}; without one, as nobody'],
   ['watch', 'show each new state from now on; repeat to stop'],
@@ -76,8 +76,6 @@ export class Session {
   #currentNode = 'n0'
   #acting: Acting | undefined
   readonly #down = new Set<string>()
-  /** The context of each node's last answer. A context names the versions that a client has seen, and its next put replaces those. */
-  readonly #contexts = new Map<string, string>()
   #isWatching = false
   /** Names of the versions that were shown. */
   readonly #shownVersions = new Set<string>()
@@ -110,10 +108,7 @@ export class Session {
   save(code: string): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#network === undefined) return this.#begin(code)
-      // The first node owns the object, so its deploy bypasses the object's onUpdate.
-      const [owner] = this.#network.nodes as [TestNode]
-      const node = this.#down.has(owner.id) ? this.#node : owner
-      this.#contexts.set(node.id, await this.#deploy(node, code))
+      await this.#deploy(this.#node, code)
       this.#options.notify('the saved code runs; the object has kept its state')
     })
   }
@@ -215,7 +210,6 @@ export class Session {
 
   async #get(typed: string): Promise<string> {
     const result = await this.#objects().get(this.#key, payloadIn(typed))
-    this.#contexts.set(this.#currentNode, result.context)
     if (!result.found) throw absent()
     const { value = null, siblings = [{ value }] } = result
     return siblings.map((one) => showValue(one.value)).join('\n')
@@ -224,24 +218,15 @@ export class Session {
   async #put(typed: string): Promise<string> {
     const value = typedValue(typed)
     if (value === undefined) throw invalid('put needs a value, such as put {add: 2}')
-    // An ordered object has no concurrent versions, so its puts need no context.
-    const context = this.#options.ordered ? undefined : this.#contexts.get(this.#currentNode)
-    const result = await this.#objects().put(
-      this.#key,
-      context === undefined ? { value } : { value, context }
-    )
-    this.#contexts.set(this.#currentNode, result.context)
+    const result = await this.#objects().put(this.#key, { value, update: true })
     if (result.value !== undefined) return showValue(result.value)
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
     if (made.length === 0) this.#options.notify('the object stays as it was')
-    if (made.some(({ codeHash }) => codeHash === undefined))
-      this.#options.notify('no onUpdate handled the value, so it was stored without code; reset starts over')
     return this.#show(made)
   }
 
   async #delete(typed: string): Promise<string> {
-    const { found, context } = await this.#objects().delete(this.#key, payloadIn(typed))
-    this.#contexts.set(this.#currentNode, context)
+    const { found } = await this.#objects().delete(this.#key, payloadIn(typed))
     if (!found) throw absent()
     return ''
   }
@@ -371,31 +356,31 @@ export class Session {
   async #begin(code: string): Promise<void> {
     const network = await createTestNetwork({
       story: false,
+      // In a cluster with a secret, every node may deploy and delete.
+      secrets: ['session'],
       limits: this.#options.limits,
       time: this.#network?.time ?? wallMs(),
       operatorKeys: this.#options.signed ? [this.#operator.publicKey] : []
     })
-    const [owner] = network.nodes as [TestNode]
+    const [first] = network.nodes as [TestNode]
     try {
-      const context = await this.#deploy(owner, code)
-      for (const kept of [this.#contexts, this.#down, this.#shownVersions, this.#printed]) kept.clear()
-      this.#contexts.set(owner.id, context)
+      await this.#deploy(first, code)
+      for (const kept of [this.#down, this.#shownVersions, this.#printed]) kept.clear()
     } catch (error) {
       await network.close()
       throw error
     }
     await this.#network?.close()
     this.#network = network
-    this.#currentNode = owner.id
+    this.#currentNode = first.id
   }
 
-  /** Gives the object this code. @returns the context of the answer */
-  async #deploy(node: TestNode, code: string): Promise<string> {
+  /** Gives the object this code. */
+  async #deploy(node: TestNode, code: string): Promise<void> {
     const { signed } = this.#options
     const signature = signed ? { signature: signCode(code, this.#operator.privateKey) } : {}
-    const { context } = await this.#objects(node).deploy(this.#key, { code, ...signature })
+    await this.#objects(node).deploy(this.#key, { code, ...signature })
     this.#code = code
-    return context
   }
 
   /** The state of the latest version. */
