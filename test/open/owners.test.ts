@@ -48,7 +48,6 @@ test('only the holder of the key changes a class, through any node', async () =>
   const { network, own, other } = nodes
   const view = await own.classes.deploy('notes', { code: first, ...asAnn })
   assert.equal(view.owner, ann.publicKey)
-  assert.doesNotMatch(String(view.warnings), /no owner/)
   await other.classes.call('notes', 'diary', 'write', ['mine'])
   await other.classes.deploy('notes', { code: second, percent: 10, ...asAnn })
   const [catalog, diary] = [await exported(own, CATALOG), await exported(own, 'notes/diary')]
@@ -122,7 +121,7 @@ test('a modified node that is no replica can change neither the catalog nor the 
   for (const value of [7, 'text', null, [1]])
     assert.equal(await outcome(raw.put(CATALOG, { value })), 'NOT_OWNER')
   assert.equal(await outcome(raw.delete(CATALOG)), 'REFUSED')
-  assert.equal(await outcome(raw.deploy('notes/diary', { code: 'export default {}' })), 'REFUSED')
+  assert.equal(await outcome(raw.deploy('notes/diary', { code: 'export default {}' })), 'NOT_OWNER')
   for (const terms of [
     { version: 3, hash: sha256(theirs), mode: 'upgrade' },
     { version: 2 ** 39, hash: sha256(first), mode: 'upgrade' },
@@ -206,16 +205,6 @@ test('a modified node that is no replica can neither replace nor destroy the pag
   )
   assert.equal(await outcome(releases.upload(piece)), 'done')
   assert.deepEqual((await exported(network.nodes[0]!, RELEASES))[0]?.value, list[0]?.value)
-})
-
-test('a class without an owner warns at each deploy, and nobody can take it over', async () => {
-  await using nodes = await start()
-  const { own, other } = nodes
-  assert.match(String((await own.classes.deploy('notes', { code: first })).warnings), /has no owner/)
-  const view = await other.classes.deploy('notes', { code: second, ...asBob })
-  assert.equal(view.owner, undefined)
-  assert.match(String(view.warnings), /has no owner/)
-  await own.classes.remove('notes')
 })
 
 test('a proof stands for the key, unless it is forged or too old', async () => {

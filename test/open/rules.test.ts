@@ -122,7 +122,7 @@ test('a node that allowQuery names reads and watches indexes, and has no other r
   await assert.rejects(named.ordered.exportOne(key), { code: 'NOT_A_HOME' })
   await assert.rejects(named.ordered.cancel(key), { code: 'NOT_A_HOME' })
   const { versions } = (await named.ordered.exportOne(`player/${visible[0]}`)).objects[0]!
-  await assert.rejects(named.ordered.import(key, versions), { code: 'REFUSED' })
+  await assert.rejects(named.ordered.import(key, versions), { code: 'NOT_OWNER' })
 })
 
 test('with only allowQuery, a query fails until an upgrade of indexed fields has ended', async () => {

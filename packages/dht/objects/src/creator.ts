@@ -4,23 +4,35 @@
 //   the object has an owner's key (owners.ts)   whoever signs the request with that key
 //   otherwise, in a cluster with a secret       any node
 //   otherwise                                   the node that put it, which a version stores as `owner`
-import { type Caller, claimOf, type Failure, holderOf, latestOwnership, type Sibling } from '@halley/model'
+//
+// An instance has the creator of its class (ordered/classes/src/classes/owners.ts). Its `owner` is only the node of its first call.
+import {
+  type Caller,
+  claimOf,
+  defined,
+  type Failure,
+  holderOf,
+  latestOwnership,
+  parseStub,
+  type Sibling
+} from '@halley/model'
 import type { ObjectsOptions } from './options.ts'
 import { notOwner } from './owners.ts'
+import type { ClassCreator } from './step.ts'
 import type { TurnRequest } from './turn-request.ts'
 
 export interface Asking {
   readonly request: TurnRequest
   readonly caller: Caller
   readonly options: Pick<ObjectsOptions, 'isClosed' | 'isOpenNetwork'>
+  /** The class that has the key, if this node knows of one. */
+  readonly target?: ClassCreator | undefined
 }
 
 /** @param all the version and its siblings, with their owners verified */
-export function isCreator(
-  { request, caller, options }: Asking,
-  version: Sibling,
-  all: readonly Sibling[]
-): boolean {
+export function isCreator(asking: Asking, version: Sibling, all: readonly Sibling[]): boolean {
+  if (parseStub(version.code?.source) !== undefined) return isCreatorOfClass(asking)
+  const { request, caller, options } = asking
   const ownership = latestOwnership(all, version)
   if (ownership !== undefined) return holderOf(ownership) === claimOf(request)?.key
   // A node runs the handlers of strangers' objects too, so their requests do not have its rights.
@@ -31,9 +43,14 @@ export function isCreator(
   return all.some(({ code, owner = caller.id }) => code !== undefined && owner === caller.id)
 }
 
+function isCreatorOfClass({ request, caller, options, target = {} }: Asking): boolean {
+  if (target.owner !== undefined) return target.owner === claimOf(request)?.key
+  return caller.object === undefined && (options.isOpenNetwork !== true || caller.id === target.creator)
+}
+
 /** The failure for a request that only the version's creator may make. */
 export function notCreator(
-  { request }: Asking,
+  { request, target = {} }: Asking,
   version: Sibling,
   all: readonly Sibling[],
   action: 'deploy to' | 'delete'
@@ -43,6 +60,13 @@ export function notCreator(
     action === 'delete'
       ? '. To let others delete it, give it an onDelete that returns true. An operator can remove it with "force" (halley delete --force)'
       : ''
+  if (parseStub(version.code?.source) !== undefined) {
+    const { owner, creator } = target
+    const node = creator === undefined ? 'unknown' : `the node ${creator}, which first deployed it`
+    const who = owner === undefined ? node : `the key ${owner}`
+    const message = `only the creator of its class may ${action} this instance, and that is ${who}${remedy}`
+    return { code: 'NOT_OWNER', message, details: defined({ owner, creator }) }
+  }
   if (ownership !== undefined) {
     const key = claimOf(request)?.key
     const why = key === undefined ? 'no key was given' : `the given key is ${key}`

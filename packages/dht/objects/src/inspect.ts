@@ -11,7 +11,6 @@ import {
   type Dot,
   defined,
   failedUpgradeOf,
-  holderOf,
   type InspectResponse,
   isDeletion,
   latestOwnership,
@@ -34,6 +33,8 @@ import {
 import type { Spending } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
 import type { Chains } from './chains.ts'
+import { type Asking, isCreator } from './creator.ts'
+import { isInstance } from './events/instance.ts'
 import { handles } from './step.ts'
 import { ownerOf, type Turn } from './turn.ts'
 
@@ -70,8 +71,6 @@ function listedDots(copy: ObjectRecord | undefined): Dot[] | undefined {
   return copy && withoutEquals(reconciledSiblings(copy)).map(({ dot }) => dot)
 }
 
-type Asking = Pick<Turn, 'request' | 'caller'> & { readonly options: { readonly isClosed?: boolean } }
-
 /** @param versions with their owners verified */
 export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSummary[] {
   const successors = successorsAmong(versions)
@@ -99,16 +98,11 @@ export function visibleStuck(
 }
 
 /** Whether a get, or the dry run of a deploy, would show the caller the state whatever the handlers say. */
-function maySeeState(
-  { request, caller, options }: Asking,
-  version: Sibling,
-  all: readonly Sibling[]
-): boolean {
+function maySeeState(asking: Asking, version: Sibling, all: readonly Sibling[]): boolean {
   if (!handles(version, 'onGet')) return true
-  const ownership = latestOwnership(all, version)
-  if (ownership !== undefined) return holderOf(ownership) === claimOf(request)?.key
   // A gateway passes the message on to whoever has signed, so a signature must not gain the node's right.
-  return claimOf(request) === undefined && (caller.id === version.owner || options.isClosed === true)
+  const owner = isInstance(version) ? asking.target?.owner : latestOwnership(all, version)
+  return (owner !== undefined || claimOf(asking.request) === undefined) && isCreator(asking, version, all)
 }
 
 function summary(version: Sibling): VersionSummary {

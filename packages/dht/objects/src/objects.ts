@@ -32,6 +32,7 @@ import {
   isRead,
   type Key,
   type Millis,
+  mayExport,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
@@ -205,8 +206,10 @@ export class Objects {
 
     turn.read = object.record
     turn.list = object.list
-    if (turn.options.isOpenNetwork && isStranger(turn.caller.id, this.#init, object))
-      turn.stranger = { guard: this.#init.classGuard }
+    if (!mayExport(turn.options, turn.caller.id)) {
+      turn.guard = this.#init.classGuard
+      if (isStranger(turn.caller.id, this.#init, object)) turn.stranger = true
+    }
     const plain = this.#plainResponse(turn, object)
     if (plain !== undefined) return this.#end(turn, plain, false)
 

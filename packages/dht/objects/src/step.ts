@@ -44,12 +44,21 @@ import { hasRivals, partOf, present, type Rivalry } from './rivals.ts'
 import { siblingsFull, tooLargeForHandlers } from './size-limits.ts'
 import { deploys, isForWatcher, type TurnRequest } from './turn-request.ts'
 
-/** Returns a failure if a stranger's request must not touch a class, because the class has an owner (ordered/classes/src/classes/guard.ts). */
+/** Returns a failure if a node on an open network must not do this to a class (ordered/classes/src/classes/guard.ts). */
 export type ClassGuard = (
   request: TurnRequest,
   live: readonly Sibling[],
-  stranger: NodeId
+  caller: NodeId,
+  isStranger: boolean
 ) => Failure | undefined
+
+/** Whom a class and its instances belong to: the public key of its `owner`, or else the node that first deployed it. */
+export interface ClassCreator {
+  readonly owner?: string | undefined
+  readonly creator?: NodeId | undefined
+}
+
+export type ClassTarget = ClassVersion & ClassCreator
 
 /** Everything that the next step depends on. */
 export interface EventFacts<Request extends TurnRequest = TurnRequest> {
@@ -79,11 +88,13 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
    * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
    * version itself.
    */
-  readonly target?: ClassVersion | undefined
+  readonly target?: ClassTarget | undefined
   /** For a call: whether its method is known to change instances (budgets/writing-methods.ts). */
   readonly isWritingCall?: boolean
-  /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
-  readonly stranger?: { readonly guard: ClassGuard | undefined } | undefined
+  /** Whether the caller's node is neither a replica of the object, nor named by this node's operator. */
+  readonly stranger?: true | undefined
+  /** Present on an open network, unless the operator has named the caller's node. */
+  readonly guard?: ClassGuard | undefined
   /** Whether half of this node's storage is used, or half of what it allows that owning node. */
   readonly isHalfFull?: ((owner: NodeId | undefined) => boolean) | undefined
   readonly quorum: Quorum

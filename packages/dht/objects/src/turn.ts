@@ -99,6 +99,7 @@ export interface Turn {
   readonly isWritingCall: boolean
   /** Present if the caller's node is neither a replica of the object, nor named by this node's operator. */
   stranger?: EventFacts['stranger']
+  guard?: EventFacts['guard']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
@@ -180,6 +181,7 @@ export function factsOf(
     target,
     isWritingCall,
     stranger: turn.stranger,
+    guard: turn.guard,
     isHalfFull,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,

@@ -17,7 +17,6 @@ import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } f
 import { hasSay, ignoredRefusers } from '../rivals.ts'
 import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { stateParts } from './crdt.ts'
-import { isInstance } from './instance.ts'
 import { answerOf } from './put-commit.ts'
 
 export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
@@ -65,9 +64,9 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   return { do: 'commit', edits, ...localChange(facts), quorum: facts.quorum, answer }
 }
 
-/** Whether only its creator may delete the version, and the caller is somebody else. The guard of its class decides about an instance. */
+/** Whether only its creator may delete the version, and the caller is somebody else. */
 function isBarred(facts: EventFacts, version: Sibling): boolean {
-  if (version.code === undefined || handles(version, 'onDelete') || isInstance(version)) return false
+  if (version.code === undefined || handles(version, 'onDelete')) return false
   return !isCreator(facts, version, facts.live)
 }
 

@@ -37,7 +37,6 @@ import { type EventFacts, failPut, invoke, localChange, type Step } from '../ste
 import { conversionsAfter, missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
-import { isInstance } from './instance.ts'
 import { handlersInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
@@ -109,8 +108,7 @@ function reachedVersions(facts: EventFacts<PutRequest>): readonly Sibling[] | Fa
     return options.isOpenNetwork && live.length > 0
       ? OVER_PLAIN_VALUE
       : (deployRefusal(request, live) ?? live)
-  // The guard of its class decides about an instance (instance.ts).
-  const own = withCode.filter((version) => isInstance(version) || isCreator(facts, version, live))
+  const own = withCode.filter((version) => isCreator(facts, version, live))
   if (own.length === 0) return notCreator(facts, last, live, 'deploy to')
   const reached = options.isOpenNetwork && own.length < withCode.length ? own : live
   return deployRefusal(request, reached) ?? reached

@@ -242,10 +242,16 @@ export const NOT_UPGRADED: Failure = {
 }
 
 /** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
-export function bypassFailure({ request, live, caller, target, stranger }: EventFacts): Failure | undefined {
-  // A stranger is a node that is neither a replica nor named by the operator. The guard keeps it from changing a class that has an owner.
-  const unowned = stranger?.guard?.(request, live, caller.id)
-  if (unowned !== undefined) return unowned
+export function bypassFailure({
+  request,
+  live,
+  caller,
+  target,
+  stranger,
+  guard
+}: EventFacts): Failure | undefined {
+  const guarded = guard?.(request, live, caller.id, stranger === true)
+  if (guarded !== undefined) return guarded
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
   if (request.op === 'put' && request.restored === undefined) {

@@ -177,6 +177,10 @@ const INSTANCES: RouteDescription = {
 const REMOVE: RouteDescription = {
   does: 'Removes a class, and deletes all its instances in the background, without asking their `onDelete`.',
   ...OWNERS_CHANGE,
+  query: {
+    force:
+      '`true`: remove a class whose creator is gone. On an open network, the other nodes have to name this one in `--allow-export`'
+  },
   statuses: { 200: 'further calls are refused' },
   errors: ['a class', 'NOT_OWNER'],
   example: '-X DELETE http://127.0.0.1:7070/v1/classes/seats'
@@ -210,8 +214,8 @@ export function classRoutes(classes: Classes): Route[] {
     jsonRoute('GET', `${path}/instances`, INSTANCES, ({ name, query }) =>
       classes.instances(name, { ...query, outdated: readFlag(query, 'outdated') ?? false })
     ),
-    jsonRoute('DELETE', path, REMOVE, async ({ name, call }) => {
-      await classes.remove(name, readOwner(call))
+    jsonRoute('DELETE', path, REMOVE, async ({ name, query, call }) => {
+      await classes.remove(name, { ...readOwner(call), force: readFlag(query, 'force') ?? false })
       return {}
     })
   ]

@@ -52,7 +52,13 @@ export interface Classes extends IndexReader, RoomCommands {
     }
   ): Promise<void>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
-  remove(name: string, ownership?: Ownership): Promise<void>
+  remove(
+    name: string,
+    options?: Ownership & {
+      /** Removes a class whose creator is gone. On an open network, the other nodes have to name this one in `allowExport`. Default: false. */
+      readonly force?: boolean
+    }
+  ): Promise<void>
   /** All deployed classes. */
   list(): Promise<readonly ClassView[]>
   /** Counts the instances of the whole cluster by version. For an always-writable class, that reads all always-writable objects. */
@@ -126,7 +132,7 @@ export interface Classes extends IndexReader, RoomCommands {
   ): AsyncGenerator<Watched<Value>, void, void>
 }
 
-/** The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to it. */
+/** The key of an [owner](../build/deploying.md#owners). On an open network, a new class belongs to it, and without one to the node that deploys it. */
 export type Ownership = {
   /** The private key, as `createOperatorKey` or `halley keygen` made it. It does not leave this process. Default: none. */
   readonly ownerKey?: string

@@ -1,11 +1,11 @@
-// Handles imports and recoveries for classes. It checks imported entries against the classes and their owners. It also restarts a class's sweep
+// Handles imports and recoveries for classes. It checks imported entries against the classes and their creators. It also restarts a class's sweep
 // (sweep.ts) when instances of earlier versions, or unfinished migrations, may have come back.
 //
 // The sweep waits for the end of the import, because an upgrade needs the former code and may send, and both code and sends can arrive after the
 // instance. The importing node marks the class in the catalog, and keeps renewing that mark. If it dies, the other nodes stop waiting.
 //
-// The catalog has the record of each class (record.ts). A seed is a hand-written entry, which `Seeds` turns into an instance. A class is guarded if the
-// nodes that store it check its owner too (guard.ts). They refuse an import with NO_IMPORTER until the owner has named the importing node.
+// The catalog has the record of each class (record.ts). A seed is a hand-written entry, which `Seeds` turns into an instance. On an open network, the
+// nodes that store an instance refuse its import with NO_IMPORTER until the class's creator has named the importing node (guard.ts).
 
 import type { ExportedVersion, WriteResult } from '@halley/local-client'
 import { CodedError, isPlainObject, orderedKey, parseStub, type Value } from '@halley/model'
@@ -13,7 +13,7 @@ import { migrationTimerOf } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CATALOG_KEY, type Catalog, type Change, merged } from './catalog.ts'
 import { NO_IMPORTER } from './guard.ts'
-import { adopted, checkOwner, ownedRelease, proofOf, RELEASES_KEY } from './owners.ts'
+import { adopted, checkCreator, ownedRelease, proofOf, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, lapsedHold, latestOf, reopened, unlessRemoved } from './record.ts'
 import type { Admitted, Seeds } from './seeds.ts'
@@ -27,7 +27,7 @@ const CHECK_MS = 500
 const CATALOG_WAIT_MS = 1_000
 /** A hold (`Classes.hold`) must have this long left, so that it outlasts the import that relies on it, also by the clocks of other nodes. */
 const HOLD_MARGIN_MS = 15_000
-/** How long this node may import the instances of a guarded class, once the owner has named it. */
+/** How long this node may import the instances of a class, once its creator has named it. */
 const IMPORTER_MS = 300_000
 
 export class Arrivals {
@@ -62,29 +62,38 @@ export class Arrivals {
     }
     if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
     if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
-    merged(await this.#catalog.readIfAny(), versions.at(-1)?.value ?? null, this.#asOwner(ownership))
+    merged(await this.#catalog.readIfAny(), versions.at(-1)?.value ?? null, this.#asCreator(ownership))
     return { versions }
   }
 
-  /** Checks each class that an import would change, and gives a new one its owner. */
-  #asOwner(ownership: Ownership): Change {
+  /** Checks each class that an import would change, and gives a new one its creator. */
+  #asCreator(ownership: Ownership): Change {
     return (name, record, own) => {
       if (record === own) return record
       const what = `the class ${name}`
-      if (unlessRemoved(own) === undefined) return adopted(this.#parts, what, record, ownership)
-      checkOwner(this.#parts, what, own, ownership)
-      return record
+      checkCreator(this.#parts, what, unlessRemoved(own), ownership)
+      if (unlessRemoved(own) !== undefined) return record
+      const created = adopted(this.#parts, what, record, ownership)
+      return created.owner === undefined ? { ...created, creator: this.#parts.self } : created
     }
   }
 
   async #admitReleases(versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
     const [parts, what] = [this.#parts, 'the list of releases']
     if (parts.open && (await parts.hasGroups()))
-      checkOwner(parts, what, ownedRelease((await parts.clients.ordered.get(RELEASES_KEY)).value), ownership)
+      checkCreator(
+        parts,
+        what,
+        ownedRelease((await parts.clients.ordered.get(RELEASES_KEY)).value),
+        ownership
+      )
     const adopt = (one: Value) => (isPlainObject(one) ? adopted(parts, what, one, ownership) : one)
-    const owned = versions.map((one) =>
-      Array.isArray(one.value) ? { ...one, value: one.value.map(adopt) } : one
-    )
+    // A list without an owner's key belongs to the node that has stored it.
+    const owned = versions.map((one) => ({
+      ...one,
+      ...(Array.isArray(one.value) && { value: one.value.map(adopt) }),
+      ...(parts.open && { owner: parts.self })
+    }))
     return { versions: owned, ownerProof: parts.open && proofOf(parts, ownership) }
   }
 
@@ -120,7 +129,7 @@ export class Arrivals {
   #becomeImporter(name: string, ownership: Ownership): Promise<void> {
     const { self, wall } = this.#parts
     const change = (record: ClassRecord | undefined): ClassRecord | undefined => {
-      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      checkCreator(this.#parts, `the class ${name}`, record, ownership)
       const others = Object.entries(record?.importers ?? {}).filter(([, until]) => until > wall())
       return record && { ...record, importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]]) }
     }
@@ -135,7 +144,7 @@ export class Arrivals {
   /** Imports the catalog, and restarts the sweeps of its classes: instances may have arrived before their class, or its present version. */
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     const change: Change = (name, ...records) => {
-      const record = this.#asOwner(ownership)(name, ...records)
+      const record = this.#asCreator(ownership)(name, ...records)
       if (latestOf(record).version === 1) return record
       this.#add([name])
       return reopened(record, true)

@@ -5,7 +5,7 @@
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog.
 // Announcements can be lost or late, so a lease says how long calls may use the copy (catalog-lease.ts).
 //
-// A class is "guarded" if it has an owner whose proof the storing nodes check too (guard.ts). A write that changes it passes that proof (`ownership`).
+// The nodes that store the catalog check who writes it (guard.ts). So a write that changes a class with an owner passes the owner's proof (`ownership`).
 
 import { HalleyError, unlessFails, type WriteResult } from '@halley/local-client'
 import {
@@ -20,6 +20,7 @@ import {
   type Value
 } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
+import type { ClassTarget } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import { CatalogLease } from './catalog-lease.ts'
 import { proofOf } from './owners.ts'
@@ -29,11 +30,11 @@ import {
   type ClassRecord,
   imported,
   isClassRecord,
-  isGuarded,
   isSameRollout,
   latestOf,
   takesCalls,
-  targetOf
+  targetOf,
+  unlessRemoved
 } from './record.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
@@ -93,12 +94,13 @@ export class Catalog {
     return this.#records.get(name)
   }
 
-  /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */
-  classOf(key: Key): ClassVersion | undefined {
+  /** The version that an instance under this key should have, and its creator, by this node's copy. Undefined if no class has the key. */
+  classOf(key: Key): ClassTarget | undefined {
     if (this.#records.size === 0) return undefined
     const record = this.#records.get(this.nameOf(key))
     if (!takesCalls(record) || record.ordered !== isOrdered(key)) return undefined
-    return targetOf(record, bareKey(key))
+    const { version, hash } = targetOf(record, bareKey(key))
+    return { version, hash, owner: record.owner, creator: record.creator }
   }
 
   /** @throws HalleyError BUSY while an undo holds the class of the key, by this node's copy */
@@ -116,9 +118,9 @@ export class Catalog {
 
   /** Whether an instance under this key may get the version. On an open network, a request can name any. @throws HalleyError, in the promise */
   permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
-    const recordNow = () => this.#records.get(this.nameOf(key))
+    const recordNow = () => unlessRemoved(this.#records.get(this.nameOf(key)))
     const isPermitted = (record: ClassRecord | undefined): boolean =>
-      !isGuarded(record) || record.versions.some((one) => one.version === version && one.hash === hash)
+      record === undefined || record.versions.some((one) => one.version === version && one.hash === hash)
     if (this.#parts.open === undefined || (takesCalls(recordNow()) && isPermitted(recordNow()))) return true
     return this.read().then(() => isPermitted(recordNow()))
   }
@@ -200,7 +202,7 @@ export class Catalog {
       const record = await change(records.get(name))
       if (record === undefined || record === records.get(name)) return record
       const changed = new Map([...records, [name, record]])
-      if (await this.#write(changed, context, isGuarded(records.get(name)) ? ownership : {})) return record
+      if (await this.#write(changed, context, hasOwner(records.get(name)) ? ownership : {})) return record
     }
   }
 
@@ -218,7 +220,7 @@ export class Catalog {
   async import(value: Value, change?: Change, ownership: Ownership = {}): Promise<WriteResult> {
     for (;;) {
       const { records, context } = await this.read()
-      const needsProof = records.values().some(isGuarded)
+      const needsProof = records.values().some(hasOwner)
       const written = await this.#write(merged(records, value, change), context, needsProof ? ownership : {})
       if (written === undefined) continue
       if (records.size > 0) await this.spread()
@@ -259,6 +261,10 @@ export class Catalog {
         await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
     })
   }
+}
+
+function hasOwner(record: ClassRecord | undefined): boolean {
+  return unlessRemoved(record)?.owner !== undefined
 }
 
 /** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */

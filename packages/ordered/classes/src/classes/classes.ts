@@ -5,7 +5,7 @@
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► the instance (../calls) ──► where it runs, sources: which code?
 //
-//   guard        on an open network, checks other nodes' requests against the owners of classes
+//   guard        on an open network, checks other nodes' requests against the creators of classes
 //   arrivals     checks imports, and restarts the sweep after an import or a recovery. Seeds are the hand-written instances in an import
 //   stragglers   upgrades this node's own copies that a sweep could not see
 //   shapes       checks that a query's code can read the index entries of all versions
@@ -33,6 +33,7 @@ import { httpCalls } from '../calls/http.ts'
 import { receiverOf } from '../calls/reads.ts'
 import { NOTHING_TRIED, tryUpgrade } from '../dry-run/dry-run.ts'
 import { TriedKeys } from '../dry-run/indexes.ts'
+import { OldCreators } from '../old-data/creators.ts'
 import { checkRules } from '../old-data/workflow-rules.ts'
 import { Queries } from '../queries/queries.ts'
 import { answerStep } from '../queries/steps.ts'
@@ -63,7 +64,7 @@ import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
 import { openWarnings, partialMark } from './open-network.ts'
-import { checkOwner, newOwner } from './owners.ts'
+import { checkCreator, newCreator } from './owners.ts'
 import { type ClassParts, scan, scannerOf } from './parts.ts'
 import {
   type ClassRecord,
@@ -114,6 +115,7 @@ export class NodeClasses {
   readonly #queries: Queries
   readonly #shapes: ShapeChecks
   readonly #sweeps: Sweeps
+  readonly #oldCreators: OldCreators
   /** The keys tried so far by the dry runs that have further pages, by class and code. */
   readonly #triedKeys = new LruMap<string, TriedKeys>(2)
 
@@ -124,6 +126,7 @@ export class NodeClasses {
     this.#parts = Object.assign(parts, { sources: this.sources })
     this.guard = guardOf(parts, this.catalog)
     this.#sweeps = new Sweeps(this.#parts, this.catalog)
+    this.#oldCreators = new OldCreators(parts, this.catalog)
     this.arrivals = new Arrivals(parts, this.catalog, new Seeds(this.#parts, this.catalog))
     this.stragglers = new Stragglers(parts, this.catalog)
     this.#shapes = new ShapeChecks(this.#parts)
@@ -141,7 +144,7 @@ export class NodeClasses {
       pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
       resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
       hold: (...asked) => this.#hold(...asked),
-      remove: (name, ownership) => this.#remove(name, ownership),
+      remove: (name, options) => this.#remove(name, options),
       list: () => this.#list(),
       status: (name) => this.#status(name),
       instances: (name, options) => this.#instances(name, options),
@@ -191,6 +194,7 @@ export class NodeClasses {
     if (this.catalog.revision === 0) return
     this.#parts.announce(this.catalog.revision)
     void this.catalog.refresh()
+    this.#oldCreators.review()
     this.#sweeps.review()
     this.indexes.review()
     this.stragglers.review(new Map(), this.#sweeps.turns)
@@ -200,6 +204,7 @@ export class NodeClasses {
   async #catalogChanged(before: Records): Promise<void> {
     const { records } = this.catalog
     const { sleep, stopping } = this.#parts
+    this.#oldCreators.review()
     this.#sweeps.review()
     this.indexes.review()
     this.stragglers.review(before, this.#sweeps.turns)
@@ -236,7 +241,7 @@ export class NodeClasses {
       ...(changes.warnings ?? []),
       ...aboutQueries,
       ...shareWarnings(changes.newMethods, record),
-      ...openWarnings(this.#parts, next, former === undefined, record.owner)
+      ...openWarnings(this.#parts, next, former === undefined)
     ]
     // A first version need not spread, because a node that does not know a class reads the catalog at each call.
     if (!dryRun && latestOf(record).version > 1) await this.catalog.spread()
@@ -264,19 +269,19 @@ export class NodeClasses {
       throw invalidRequest(`the share is ${percent}; a whole number from 1 to 100 is allowed`)
     const { rules, ...description } = await this.#describe(name, options.code)
     const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
-    const before = records.get(name)
+    const before = await this.#oldCreators.completed(name, records.get(name))
     const former = !rollback && takesCalls(before) ? await this.#latestVersion(before) : undefined
     const code = codeToStore(options.code, former?.code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = async (before: ClassRecord | undefined, trial?: UpgradeTrial): Promise<ClassRecord> => {
       const existing = unlessRemoved(before)
-      checkOwner(this.#parts, `the class ${name}`, existing, options)
+      checkCreator(this.#parts, `the class ${name}`, existing, options)
       const base = rollback && before !== undefined ? rollback(before, version.hash) : before
       const after = deployed(base, description, { ...version, ...(trial && { trial }) }, percent)
       if (description.isWorkflow && !rollback) await checkRules(this.sources, name, before, { code, rules })
-      // Only a first deploy names the owner. Otherwise anybody could take over a class that has none.
-      const { owner } = existing ?? newOwner(this.#parts, options)
-      return owner === undefined || after === before ? after : { ...after, owner, isGuarded: true }
+      if (after === before) return after
+      const created = existing === undefined ? { ...after, ...newCreator(this.#parts, options) } : after
+      return created.owner === undefined ? created : { ...created, isGuarded: true }
     }
     return { code, description, before, after: await change(before), change }
   }
@@ -342,7 +347,7 @@ export class NodeClasses {
 
   async #rollback(name: string, version?: number, ownership?: Ownership): Promise<ClassView> {
     const record = await this.#findRecord(name)
-    checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    checkCreator(this.#parts, `the class ${name}`, record, ownership)
     const { versions } = record
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
@@ -363,7 +368,7 @@ export class NodeClasses {
     await this.#findRecord(name)
     const asOwner = (found: ClassRecord | undefined): ClassRecord => {
       const record = usable(name, found, this.catalog.records)
-      checkOwner(this.#parts, `the class ${name}`, record, ownership)
+      checkCreator(this.#parts, `the class ${name}`, record, ownership)
       return change(record)
     }
     const changed = await this.catalog.update(name, asOwner, ownership)
@@ -378,7 +383,7 @@ export class NodeClasses {
     if (!(await this.#parts.hasGroups())) return
     const held = (record: ClassRecord | undefined): ClassRecord | undefined => {
       if (record === undefined) return record
-      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), options)
+      checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), options)
       const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
       if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
       return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }
@@ -386,10 +391,11 @@ export class NodeClasses {
     if (await this.catalog.update(name, held, options)) await this.catalog.spread()
   }
 
-  async #remove(name: string, ownership?: Ownership): Promise<void> {
+  async #remove(...[name, { force, ...ownership } = {}]: Parameters<Classes['remove']>): Promise<void> {
     await this.#findRecord(name, true)
     const removing = (record: ClassRecord | undefined): ClassRecord => {
-      checkOwner(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      // With `force`, only the nodes that store the catalog decide. They know whom the operator has named (guard.ts).
+      if (force !== true) checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
       if (record?.state === 'removing') return record
       return { ...usable(name, record, this.catalog.records), state: 'removing' }
     }
@@ -482,7 +488,7 @@ export class NodeClasses {
     // Reading the catalog would create the Raft groups in a cluster that has none.
     const hasCatalog = this.catalog.revision > 0 || (await this.#parts.hasGroups())
     const { records } = hasCatalog ? await this.catalog.read() : this.catalog
-    const record = records.get(name)
+    const record = await this.#oldCreators.completed(name, records.get(name))
     return mayBeRemoving && record?.state === 'removing' ? record : usable(name, record, records)
   }
 }

@@ -1,14 +1,15 @@
-// Guards classes that have an owner against modified nodes, which skip the checks of owners.ts. The nodes that store a key run this for the
-// requests of all others:
+// Guards classes on an open network against modified nodes, which skip the checks of owners.ts. The nodes that store a key run this for the
+// requests of all nodes that the operator has not named:
 //
-//   the catalog   Without the owner's proof, a write may note the progress of background work, but not change which code runs.
-//   an instance   It gets only code that the catalog lists (sources.ts), and is removed only with its class. It is imported only by a node
-//                 that the owner has named in the catalog (arrivals.ts).
-//   the releases  Every write needs the owner's proof.
-//   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when no guarded class needs it.
+//   the catalog   Any node may note the progress of background work. Only a class's creator may change which code runs.
+//   the releases  Only their creator may write them.
+//
+// The other keys are guarded only against strangers, the nodes that do not store them:
+//
+//   an instance   It gets only code that the catalog lists (sources.ts), and skips its onDelete only when its class is removed. It is imported only
+//                 by a node that the creator has named in the catalog (arrivals.ts). dht/objects/src/creator.ts decides about deploys and deletes.
+//   a source, or  Once it is stored under its hash, it stays as it is. A source may be deleted when no class needs it.
 //   a page's piece
-//
-// A stored class or list of releases may lack `isGuarded`. It is guarded from its next deploy on.
 import {
   bareKey,
   CodedError,
@@ -24,12 +25,13 @@ import {
   sha256,
   type Value
 } from '@halley/model'
-import type { ClassGuard } from '@halley/objects'
-import type { Ownership, VersionView } from './api.ts'
+import type { ClassCreator, ClassGuard } from '@halley/objects'
+import { withClaimedCreator } from '../old-data/creators.ts'
+import type { VersionView } from './api.ts'
 import { CATALOG_KEY, type Catalog, recordsOf } from './catalog.ts'
-import { checkOwner, hasGuardedRelease, ownedRelease, RELEASES_KEY } from './owners.ts'
+import { checkCreator, creatorOfReleases, RELEASES_KEY } from './owners.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, isGuarded, latestOf, takesCalls } from './record.ts'
+import { type ClassRecord, latestOf, takesCalls, unlessRemoved } from './record.ts'
 
 /** A request may name a version that this node has yet to hear of, up to this far ahead. A much higher one would shut out later deploys. */
 const VERSIONS_AHEAD = 1_000
@@ -37,23 +39,28 @@ const VERSIONS_AHEAD = 1_000
 /** The keys under which Halley stores a value by its SHA-256: the sources of classes, and the pieces of a page's files. */
 export const UNDER_HASH = new RegExp(`^${RESERVED_PREFIX}(?:source|page)/([0-9a-f]{64})$`)
 
+/** @throws HalleyError NOT_OWNER unless the request is the creator's */
+type Check = (what: string, item: ClassCreator | undefined) => void
+
 export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
-  return (request, live, caller) => {
+  return (request, live, caller, isStranger) => {
     const key = isOrdered(request.key) ? bareKey(request.key) : ''
-    if (key !== CATALOG_KEY && key !== RELEASES_KEY && !UNDER_HASH.test(key))
-      return instanceFailure(parts, catalog, request, live, caller)
+    if (key !== CATALOG_KEY && key !== RELEASES_KEY) {
+      if (!isStranger) return undefined
+      if (!UNDER_HASH.test(key)) return instanceFailure(parts, catalog, request, caller)
+    }
     if ('instance' in request) return ONLY_PUTS
     if (request.op !== 'put' && request.op !== 'delete') return undefined
     const put = request.op === 'put' ? request : undefined
     const offered = put && plainValueOf(put)
     if (put !== undefined && offered === undefined) return ONLY_PUTS
     const ownership = put?.ownerProof === undefined ? {} : { ownerProof: put.ownerProof }
+    const check: Check = (what, item) => checkCreator(parts, what, item, ownership, caller)
     try {
       const [before, after] = [decoded(live[0]?.state), decoded(offered)]
-      if (key === CATALOG_KEY) return put ? checkCatalog(parts, before, after, ownership) : ONLY_PUTS
+      if (key === CATALOG_KEY) return put ? checkCatalog(check, before, after, isStranger) : ONLY_PUTS
       if (key !== RELEASES_KEY) return contentFailure(catalog, key, before, put && after)
-      if (hasGuardedRelease(before))
-        checkOwner(parts, 'the list of releases', ownedRelease(before), ownership)
+      check('the list of releases', creatorOfReleases(before, live[0]))
       return undefined
     } catch (error) {
       if (!(error instanceof CodedError)) throw error
@@ -62,27 +69,31 @@ export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
   }
 }
 
-/** Why another node's request must not touch an instance of a guarded class. `live` are the versions that the key has now. */
+/** Why a stranger's request must not touch an instance. */
 function instanceFailure(
   { wall }: ClassParts,
   catalog: Catalog,
-  ...[request, live, caller]: Parameters<ClassGuard>
+  request: Parameters<ClassGuard>[0],
+  caller: string
 ): Failure | undefined {
   const record = catalog.records.get(catalog.nameOf(request.key))
-  if (!isGuarded(record) || !takesCalls(record)) return undefined
+  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so this node must know of the removal.
+  const terms = 'instance' in request ? request.instance : undefined
+  if (terms?.mode === 'remove') {
+    const isRemoved = record !== undefined && !takesCalls(record) && terms.version <= latestOf(record).version
+    return isRemoved ? undefined : NOT_LISTED
+  }
+  if (!takesCalls(record)) return undefined
   // Ordered and always-writable objects have separate key spaces, and a class uses only one. A put with `restored` is an import.
   const isOfKind = record.ordered === isOrdered(request.key)
   if (request.op === 'put' && request.restored !== undefined) {
     // An instance in the other key space takes no calls, but its sends would have the name of the class.
     const isOfClass = isOfKind || request.restored.siblings.some(hasStub)
-    return isOfClass && (record.importers?.[caller] ?? 0) <= wall() ? NO_IMPORTER : undefined
+    const isImporter = caller === record.creator || (record.importers?.[caller] ?? 0) > wall()
+    return isOfClass && !isImporter ? NO_IMPORTER : undefined
   }
-  if (!isOfKind) return undefined
-  if (request.op === 'put') return request.code !== undefined && live.some(hasStub) ? OWN_CODE : undefined
-  // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so it is refused while the class takes calls.
-  const terms = 'instance' in request ? request.instance : undefined
   const isAhead = terms !== undefined && terms.version > latestOf(record).version + VERSIONS_AHEAD
-  return isAhead || terms?.mode === 'remove' ? NOT_LISTED : undefined
+  return isOfKind && isAhead ? NOT_LISTED : undefined
 }
 
 function hasStub({ code }: Sibling): boolean {
@@ -103,11 +114,12 @@ function decoded(state: EncodedValue | undefined): Value {
 }
 
 /** @throws HalleyError NOT_OWNER */
-function checkCatalog(parts: ClassParts, before: Value, after: Value, ownership: Ownership): undefined {
+function checkCatalog(check: Check, before: Value, after: Value, isStranger: boolean): undefined {
   const offered = recordsOf(after as object)
-  for (const [name, record] of recordsOf(before as object))
-    if (isGuarded(record) && !isRoutine(record, offered.get(name)))
-      checkOwner(parts, `the class ${name}`, record, ownership)
+  for (const [name, stored] of recordsOf(before as object)) {
+    const record = isStranger ? stored : withClaimedCreator(stored, offered.get(name))
+    if (!isRoutine(record, offered.get(name))) check(`the class ${name}`, unlessRemoved(record))
+  }
 }
 
 /** Refuses a write that would replace or delete an intact value under its hash. @param after undefined for a deletion */
@@ -123,8 +135,7 @@ function contentFailure(
     (isSource ? typeof value === 'string' : value instanceof Uint8Array) &&
     sha256(value as string | Uint8Array) === hash
   if (!isIntact(before) || isIntact(after)) return undefined
-  const needsIt = (record: ClassRecord) =>
-    isGuarded(record) && record.versions.some((one) => one.hash === hash)
+  const needsIt = (record: ClassRecord) => unlessRemoved(record)?.versions.some((one) => one.hash === hash)
   // A stranger cannot list the pieces of pages, so it has no reason to delete one.
   return isSource && after === undefined && !catalog.records.values().some(needsIt) ? undefined : IN_USE
 }
@@ -146,9 +157,9 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   )
 }
 
-/** The parts of a record that only the owner may change, for a comparison: its settings, whether it is being removed, and its stable code. */
+/** The parts of a record that only the creator may change, for a comparison: its settings, whether it is being removed, and its stable code. */
 function decisionsOf(record: ClassRecord): object {
-  // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All others, also ones that are added later, are the owner's.
+  // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All others, also ones that are added later, are the creator's.
   const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } = record
   const { cursorSecret, versions, stable, ...decided } = rest
   const { hash } = versions.find(({ version }) => version === stable) ?? latestOf(record)
@@ -178,12 +189,6 @@ export const NO_IMPORTER: Failure = {
   code: 'NOT_OWNER',
   message:
     'the node of this instance has not heard that the owner of its class imports through this node; nothing was done'
-}
-
-const OWN_CODE: Failure = {
-  code: 'REFUSED',
-  message:
-    'the key is that of an instance of a class with an owner, and only a deploy of the class gives it code'
 }
 
 const NOT_LISTED: Failure = {

@@ -11,8 +11,7 @@ type Parts = Pick<ClassParts, 'self' | 'open'>
 export function openWarnings(
   { open }: Parts,
   { code, ordered, indexes = {} }: Description & { readonly code: string },
-  isNew: boolean,
-  owner: string | undefined
+  isNew: boolean
 ): string[] {
   if (open === undefined) return []
   const { instructions, memoryBytes, stateBytes } = open.limits
@@ -47,10 +46,6 @@ export function openWarnings(
   if (hasReads(code))
     warnings.push(
       'comet.object and comet.queries fail in a class on an open network; reading other instances needs a cluster with a secret'
-    )
-  if (owner === undefined)
-    warnings.push(
-      'the class has no owner, so any node of this open network can replace or remove it; a class gets one if its first deploy has a key, as from "halley keygen owner.pem"'
     )
   return warnings
 }

@@ -1,12 +1,14 @@
-// Owners of classes and releases on an open network (docs/build/deploying.md). An owner is an Ed25519 key, so that its holder can deploy
-// through any node. The node that takes a command checks it, and so do the leaders of the groups with the catalog and the releases (guard.ts).
+// Who may change a class, or the list of releases: its creator (docs/build/deploying.md). That is its owner if it has one: an Ed25519 key, whose
+// holder can deploy through any node. Otherwise it is the node that first deployed it, and in a private cluster any node. The node that takes a
+// command checks that, and so do the leaders of the groups with the catalog and the releases (guard.ts).
 //
 // A program gives its own node the private key. A remote node gets a proof instead:
 //
 //   proof            <public key>.<milliseconds since 1970>.<signature>
 //   what is signed   "halley owner 1 " and that time
 import { classOwnerText, HalleyError, isSignedText, proveOwner, publicKeyFor } from '@halley/local-client'
-import { RESERVED_PREFIX } from '@halley/model'
+import { defined, RESERVED_PREFIX } from '@halley/model'
+import type { ClassCreator } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import type { ClassParts } from './parts.ts'
 
@@ -17,20 +19,35 @@ const PROOF_MS = 300_000
 
 const PROOF = /^([\w-]{43})\.(\d{1,15})\.([\w-]{86})$/
 
-type Parts = Pick<ClassParts, 'open' | 'wall'>
+type Parts = Pick<ClassParts, 'open' | 'wall' | 'self'>
 
-/** A record of the catalog, or a release. */
-interface Owned {
-  readonly owner?: string
-}
-
-/** @param what such as `the class seats` @throws HalleyError NOT_OWNER, OPERATOR_KEY_INVALID */
-export function checkOwner(parts: Parts, what: string, { owner }: Owned = {}, given: Ownership = {}): void {
-  if (owner === undefined) return
-  const key = keyOf(parts, given)
-  if (key === owner) return
-  const why = key === undefined ? 'no key was given' : `the given one is ${key}`
-  throw new HalleyError('NOT_OWNER', `${what} belongs to the key ${owner}, and ${why}`, { owner })
+/**
+ * @param what such as `the class seats`
+ * @param item undefined if it does not exist yet
+ * @param node the node that asks
+ * @throws HalleyError NOT_OWNER, OPERATOR_KEY_INVALID
+ */
+export function checkCreator(
+  parts: Parts,
+  what: string,
+  item: ClassCreator | undefined,
+  given: Ownership = {},
+  node = parts.self
+): void {
+  if (item === undefined) return
+  const { owner, creator } = item
+  if (owner !== undefined) {
+    const key = keyOf(parts, given)
+    if (key === owner) return
+    const why = key === undefined ? 'no key was given' : `the given one is ${key}`
+    throw new HalleyError('NOT_OWNER', `${what} belongs to the key ${owner}, and ${why}`, { owner })
+  }
+  if (parts.open === undefined || node === creator) return
+  const message =
+    creator === undefined
+      ? `${what} belongs to the node that deployed it, which is unknown`
+      : `${what} was first deployed without a key, so it belongs to the node ${creator}. Use that node, or deploy a class of your own under another name`
+  throw new HalleyError('NOT_OWNER', message, defined({ creator }))
 }
 
 /** The proof that goes with a write of the catalog or the releases, for the leader of its group to check (guard.ts). */
@@ -39,31 +56,42 @@ export function proofOf({ wall }: Parts, { ownerKey, ownerProof }: Ownership): s
 }
 
 /** The owner of something new. A private cluster gives none, because its tokens say who may deploy. */
-export function newOwner(parts: Parts, given: Ownership = {}): Owned {
-  const owner = parts.open && keyOf(parts, given)
-  return owner === undefined ? {} : { owner }
+export function newOwner(parts: Parts, given: Ownership = {}): { readonly owner?: string } {
+  return defined({ owner: parts.open && keyOf(parts, given) })
+}
+
+/** The creator of a new class. A private cluster notes the node too, because strangers may reach it later. */
+export function newCreator(parts: Parts, given: Ownership): { owner: string } | { creator: string } {
+  const { owner } = newOwner(parts, given)
+  return owner === undefined ? { creator: parts.self } : { owner }
 }
 
 /**
- * Something that an import creates. If it had an owner, it belongs to the importer, so that a backup outlives a lost key.
+ * Something that an import creates. If it had an owner, it belongs to the importer's key, so that a backup outlives a lost one.
  * @throws HalleyError NOT_OWNER if it would be left without one on an open network
  */
-export function adopted<T extends Owned>(parts: Parts, what: string, item: T, given: Ownership): T {
+export function adopted<T extends ClassCreator>(parts: Parts, what: string, item: T, given: Ownership): T {
   const { owner, ...rest } = item
   if (owner === undefined) return item
   const importer = newOwner(parts, given)
-  if (parts.open && importer.owner === undefined) checkOwner(parts, what, item)
+  if (parts.open && importer.owner === undefined) checkCreator(parts, what, item)
   return { ...rest, ...importer } as T
 }
 
 /** The latest release that has an owner. Later stored releases may lack one. */
-export function ownedRelease(releases: unknown): Owned | undefined {
+export function ownedRelease(releases: unknown): { readonly owner: string } | undefined {
   return Array.isArray(releases) ? releases.findLast((one) => typeof one?.owner === 'string') : undefined
 }
 
-/** Whether the nodes that store the releases check their owner too (guard.ts). */
-export function hasGuardedRelease(releases: unknown): boolean {
-  return Array.isArray(releases) && releases.some((one) => one?.isGuarded === true)
+/**
+ * The creator of the list of releases. Only that one writes the list, so its node is the one that has stored it.
+ * @param stored the version that holds the list, if there is one
+ */
+export function creatorOfReleases(
+  releases: unknown,
+  stored: { readonly owner?: string | undefined } | undefined
+): ClassCreator | undefined {
+  return ownedRelease(releases) ?? (stored && defined({ creator: stored.owner }))
 }
 
 /** The public key whose private one the caller holds, if any. */

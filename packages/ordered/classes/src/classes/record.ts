@@ -33,9 +33,11 @@ export interface ClassRecord
   readonly cursorSecret?: string
   /** An undo holds back the calls until this time, in milliseconds since 1970. */
   readonly heldUntil?: number
-  /** The nodes that store the class check its owner too (guard.ts). */
+  /** The node that first deployed a class without an owner. A stored record may lack both (../old-data/creators.ts). */
+  readonly creator?: string
+  /** Without this, nodes of 0.9.0 neither check the owner of a class that they store, nor send its proof. */
   readonly isGuarded?: true
-  /** The nodes through which the owner imports instances, and until when, in milliseconds since 1970. */
+  /** The nodes through which the creator imports instances, and until when, in milliseconds since 1970. */
   readonly importers?: Readonly<Record<string, number>>
 }
 
@@ -87,6 +89,7 @@ export function isClassRecord(value: unknown): value is ClassRecord {
   return (
     typeof ordered === 'boolean' &&
     typeof owner === 'string' &&
+    typeof (record.creator ?? '') === 'string' &&
     typeof cursorSecret === 'string' &&
     typeof heldUntil === 'number' &&
     [percent, stable, firstVersion, round, versions?.length].every(isNumber) &&
@@ -140,10 +143,6 @@ export function takesCalls(
   record: ClassRecord | undefined
 ): record is ClassRecord & { state: 'current' | 'upgrading' } {
   return record?.state === 'current' || record?.state === 'upgrading'
-}
-
-export function isGuarded(record: ClassRecord | undefined): record is ClassRecord & { owner: string } {
-  return record?.isGuarded === true && record.owner !== undefined && record.state !== 'removed'
 }
 
 /** Undefined if the name is free. */
@@ -206,10 +205,10 @@ export function deployed(
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
-  const { owner, cursorSecret, firstVersion } = before
+  const { owner, creator, cursorSecret, firstVersion } = before
   return {
     ...described,
-    ...defined({ owner, cursorSecret, firstVersion }),
+    ...defined({ owner, creator, cursorSecret, firstVersion }),
     versions,
     percent,
     stable,
@@ -312,13 +311,18 @@ export function imported(
 }
 
 /** The record if an instance has a version that the catalog has lost or never had. The class continues above that one. */
-export function withUnknownVersion(name: string, record: ClassRecord, version: VersionView): ClassRecord {
+export function withUnknownVersion(
+  name: string,
+  record: ClassRecord,
+  version: VersionView,
+  isOpenNetwork: boolean
+): ClassRecord {
   const isKnown = record.versions.some((one) => one.version === version.version && one.hash === version.hash)
   const lead = version.version - latestOf(record).version
   if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
   const continued = imported(name, record, { ...record, versions: [version] }) ?? record
-  if (!isGuarded(record)) return continued
-  // Only the owner adds code to a guarded class, or widens its rollout.
+  if (!isOpenNetwork) return continued
+  // Among strangers, only the creator adds code to a class, or widens its rollout.
   if (record.percent < 100 || record.isPaused) return record
   return { ...continued, versions: continued.versions.filter((one) => one !== version) }
 }

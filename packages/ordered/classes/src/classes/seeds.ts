@@ -38,7 +38,7 @@ import {
 } from '@halley/objects'
 import type { Ownership } from './api.ts'
 import type { Catalog } from './catalog.ts'
-import { checkOwner } from './owners.ts'
+import { checkCreator } from './owners.ts'
 import { type ClassRecord, targetOf } from './record.ts'
 import type { SourceParts } from './sources.ts'
 
@@ -80,7 +80,7 @@ export class Seeds {
     const record = this.#catalog.records.get(name)
     if (record === undefined || record.state === 'removed') return { versions }
     const isOfKind = record.ordered === isOrdered(key)
-    if (isOfKind) checkOwner(this.#parts, `the class ${name}`, record, ownership)
+    if (isOfKind) checkCreator(this.#parts, `the class ${name}`, record, ownership)
     // An object in the other key space blocks no id, and is checked only if it claims to be an instance.
     if (isEmpty || !(isOfKind || versions.some(({ code }) => parseStub(code)))) return { versions }
     const admitted: Admitted[] = []

@@ -54,7 +54,7 @@ export class Sources {
     const { hash } = stub
     const { key, event, isTrial } = invocation
     const get = () => (this.#catalog.isBehind(key, stub) ? this.#getAhead(hash) : this.get(hash))
-    // On an open network a request can name any version. So before an instance gets this code, the catalog checks that the class's owner has deployed it.
+    // On an open network a request can name any version. So before an instance gets this code, the catalog checks that the class's creator has deployed it.
     // `permits` returns true if it knows that already, and a promise if it has to read the catalog first.
     const givesCode = event === 'put' || (event === 'upgrade' && !isTrial)
     const permitted = !givesCode || this.#catalog.permits(key, stub)
@@ -154,9 +154,9 @@ export class Sources {
   /** Deletes a source from the cluster, unless a deploy has brought it back. */
   async delete(hash: string, isNeeded: (hash: string) => Promise<boolean>): Promise<void> {
     const { ordered } = this.#parts.clients
-    const { value } = await ordered.get(keyOf(hash))
+    const { value } = await ordered.get(sourceKeyOf(hash))
     // The number of pieces goes last, so that a deletion which is interrupted can be repeated.
-    for (const key of [...pieceKeysOf(hash, value), keyOf(hash)]) {
+    for (const key of [...pieceKeysOf(hash, value), sourceKeyOf(hash)]) {
       const { context } = await ordered.inspect(key)
       if (!(await isNeeded(hash))) await unlessUnmet(ordered.delete(key, { ifMatch: context }))
     }
@@ -170,7 +170,7 @@ export class Sources {
 
   async #fetch(hash: string): Promise<string> {
     const { clients, cache } = this.#parts
-    const { value: first } = await clients.ordered.get(keyOf(hash))
+    const { value: first } = await clients.ordered.get(sourceKeyOf(hash))
     const pieces = await Promise.all(pieceKeysOf(hash, first).map((key) => clients.ordered.get(key)))
     const bytes = pieces.map(({ value }) => value).filter((value) => value instanceof Uint8Array)
     const value = typeof first === 'string' ? first : Buffer.concat(bytes).toString()
@@ -186,29 +186,29 @@ export class Sources {
 }
 
 function unlisted({ version, hash }: ClassVersion): never {
-  throw new HalleyError('NOT_OWNER', `its owner has deployed no version ${version} with the hash ${hash}`)
+  throw new HalleyError('NOT_OWNER', `its creator has deployed no version ${version} with the hash ${hash}`)
 }
 
-function keyOf(hash: string): string {
+export function sourceKeyOf(hash: string): string {
   return `${RESERVED_PREFIX}source/${hash}`
 }
 
 /** The keys and values that hold a source, with the pieces first. */
 function valuesOf(hash: string, source: string): [string, Value][] {
   const bytes = Buffer.from(source)
-  if (bytes.length <= CLASS_BYTES) return [[keyOf(hash), source]]
+  if (bytes.length <= CLASS_BYTES) return [[sourceKeyOf(hash), source]]
   const count = Math.ceil(bytes.length / CLASS_BYTES)
   const pieces = pieceKeysOf(hash, count).map((key, index): [string, Value] => [
     key,
     new Uint8Array(bytes.subarray(index * CLASS_BYTES, (index + 1) * CLASS_BYTES))
   ])
-  return [...pieces, [keyOf(hash), count]]
+  return [...pieces, [sourceKeyOf(hash), count]]
 }
 
 /** @param first the value under the source's own key, which an import may have set to anything */
 function pieceKeysOf(hash: string, first: Value | undefined): string[] {
   const length = typeof first === 'number' ? Math.min(first, DEPLOYED_CLASS_BYTES / CLASS_BYTES) : 0
-  return Array.from({ length }, (_, index) => `${keyOf(hash)}/${index}`)
+  return Array.from({ length }, (_, index) => `${sourceKeyOf(hash)}/${index}`)
 }
 
 function fieldsKeyOf(hash: string): string {

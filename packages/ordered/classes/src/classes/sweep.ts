@@ -19,7 +19,6 @@ import { UnfinishedMigrations } from './migrations.ts'
 import { type ClassParts, clientOf, type Scan, type ScannedPage, scan, scannerOf } from './parts.ts'
 import {
   type ClassRecord,
-  isGuarded,
   isSameRollout,
   latestOf,
   MAX_REPORTED_FAILURES,
@@ -164,10 +163,11 @@ export class Sweeps {
 
   /** Moves the class above an instance's version that the catalog has lost or never had. The instance would otherwise ignore deploys. */
   async #overtake(name: string, record: ClassRecord, codes: readonly string[]): Promise<void> {
+    const isOpen = this.#parts.open !== undefined
     for (const stub of codes.flatMap((code) => parseStub(code) ?? [])) {
       const version = { ...stub, deployedAt: Math.round(this.#parts.wall()) }
-      if (withUnknownVersion(name, record, version) !== record)
-        await this.#catalog.update(name, (now) => now && withUnknownVersion(name, now, version))
+      if (withUnknownVersion(name, record, version, isOpen) !== record)
+        await this.#catalog.update(name, (now) => now && withUnknownVersion(name, now, version, isOpen))
     }
   }
 
@@ -237,7 +237,7 @@ export class Sweeps {
       if (hashesInUse.has(hash)) continue
       if (takesCalls(record)) await this.#keepFields(name, record, hash)
       // The leader of the source's group keeps it until it has heard that the class no longer needs it (guard.ts).
-      if (isGuarded(record)) await this.#catalog.spread()
+      if (this.#parts.open) await this.#catalog.spread()
       await this.#parts.sources.delete(hash, isNeeded)
     }
   }

@@ -10,8 +10,8 @@ import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { ClassView, Ownership } from '../classes/api.ts'
 import type { NodeClasses } from '../classes/classes.ts'
 import {
-  checkOwner,
-  hasGuardedRelease,
+  checkCreator,
+  creatorOfReleases,
   newOwner,
   ownedRelease,
   proofOf,
@@ -25,7 +25,7 @@ import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 /** The code of one class in a release. */
 type Code = Release['classes'][number]
 
-/** `isGuarded`: the nodes that store the list check its owner too (../classes/guard.ts). */
+/** Without `isGuarded`, nodes of 0.9.0 neither check the owner of the list that they store, nor send its proof. */
 type Stored = Release & { readonly isGuarded?: true }
 
 const WHAT = 'the list of releases'
@@ -55,6 +55,13 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   // Reading would create the Raft groups in a cluster that has none.
   const list = async () => ((await parts.hasGroups()) ? (await read()).releases.map(shown) : [])
 
+  /** @throws HalleyError NOT_OWNER */
+  async function checkMayChange(releases: readonly Release[], ownership?: Ownership): Promise<void> {
+    if (releases.length === 0) return
+    const stored = parts.open && (await ordered.inspect(RELEASES_KEY)).versions[0]
+    checkCreator(parts, WHAT, creatorOfReleases(releases, stored), ownership)
+  }
+
   /** Returns the list before and after. `change` returns undefined to leave it as it is. */
   async function update(
     change: (releases: readonly Release[]) => readonly Release[] | undefined,
@@ -64,7 +71,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const { releases: before, unchanged } = await read()
       const after = change(before)
       if (after === undefined) return { before, after: before }
-      const proof = hasGuardedRelease(before) ? proofOf(parts, ownership) : undefined
+      await checkMayChange(before, ownership)
+      const proof = ownedRelease(before) && proofOf(parts, ownership)
       const write = ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged }, proof)
       if (await unlessUnmet(write)) return { before, after }
     }
@@ -107,7 +115,6 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       throw new HalleyError('CLASS_UNKNOWN', `there is no class ${JSON.stringify(unknown)}`)
     const stored = given ? await storePage(given) : undefined
     const { before, after } = await update((found) => {
-      if (returnTo !== undefined) checkOwner(parts, WHAT, ownedRelease(found), ownership)
       const releases = returnTo === undefined ? found : returnedTo(found, returnTo)
       const current = releases.findLast(isInForce)
       const included = new Set([...names, ...(current?.classes ?? []).map(({ name }) => name)])
@@ -116,7 +123,6 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const contents = JSON.stringify([code, page?.hash])
       if (current && JSON.stringify([current.classes, current.page?.hash]) === contents)
         return releases === found ? undefined : releases
-      checkOwner(parts, WHAT, ownedRelease(releases), ownership)
       const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
       const earlier = beforeDeploy(withoutWidened(releases, code), deployed, code, previousOf)
@@ -151,7 +157,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   // The list changes last, so that the same command completes a rollback that has failed halfway.
   async function rollback(ownership?: Ownership): ReturnType<Releases['rollback']> {
     const all = await list()
-    checkOwner(parts, WHAT, ownedRelease(all), ownership)
+    await checkMayChange(all, ownership)
     const [current, previous] = all.filter(isInForce).reverse()
     const deployed = current === undefined ? [] : await classes.list()
     const later = current === undefined ? [] : deployedSince(current, deployed)
@@ -173,7 +179,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       // No deploy has corrected the current release, so its canary may have been paused or rolled back since.
       const hasCanary = canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
       if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1))) return []
-      checkOwner(parts, `the class ${name}`, view, ownership)
+      checkCreator(parts, `the class ${name}`, view && catalog.records.get(name), ownership)
       if (stable === undefined || state === 'removing') {
         const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
         throw new HalleyError('CLASS_UNKNOWN', message)

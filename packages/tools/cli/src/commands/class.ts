@@ -35,6 +35,7 @@ import {
   type Target,
   type Terminal,
   warnOfStall,
+  withQuery,
   withStall
 } from '@halley/cli-kit'
 import { confirm, type SaveOptions, saveFirst, withSaveOptions } from '@halley/exports'
@@ -198,19 +199,22 @@ function addRemove(parent: Command, terminal: Terminal): Command {
     .argument('<class>', 'name of the class', classArgument)
     .option('--dry-run', 'show what would be deleted, without changing anything')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean }) => {
-      const { json, dryRun } = options
-      const status = await statusOf(options, name)
-      await checkOwner(options, `the class ${name}`, status.owner)
-      const { instances, silent } = status
-      const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
-      if (!json) terminal.out(showRemoval(status))
-      if (dryRun) return json ? terminal.out(summary(false)) : undefined
-      await confirm(command, options, terminal)
-      if (status.state !== 'removing') await saveFirst('removal', { classes: [status] }, options, terminal)
-      await ask(options, { method: 'DELETE', path: classPath(name) })
-      terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
-    })
+    .option('--force', 'remove a class whose creator is gone, through a node that --allow-export names')
+    .action(
+      async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean; force?: true }) => {
+        const { json, dryRun, force } = options
+        const status = await statusOf(options, name)
+        if (!force) await checkOwner(options, `the class ${name}`, status.owner)
+        const { instances, silent } = status
+        const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
+        if (!json) terminal.out(showRemoval(status))
+        if (dryRun) return json ? terminal.out(summary(false)) : undefined
+        await confirm(command, options, terminal)
+        if (status.state !== 'removing') await saveFirst('removal', { classes: [status] }, options, terminal)
+        await ask(options, { method: 'DELETE', path: withQuery(classPath(name), { force }) })
+        terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
+      }
+    )
   return withSaveOptions(command)
     .withOwnerKey()
     .examples('halley class remove seats --dry-run', 'halley class remove seats')

@@ -10,7 +10,6 @@ import {
   hasCode,
   keyArgument,
   latestVersion,
-  mayChange,
   type OwnedOptions,
   pinArgument,
   plural,
@@ -194,7 +193,7 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
   const names = plans.map(({ name }) => name)
   // A canary is recorded only as the successor of a release.
-  const isRecorded = (isWhole || releases.length > 0) && (await mayChange(options, ownerOf(releases)))
+  const isRecorded = isWhole || releases.length > 0
   const release = isRecorded ? await addRelease(options, names, page) : undefined
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
   if (options.json) {
@@ -236,7 +235,7 @@ async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<vo
   // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the deploy before it.
   const releases = await releasesAt(options)
   const names = compiled.map(({ name }) => name)
-  if (releases.length > 0 && (await mayChange(options, ownerOf(releases)))) await addRelease(options, names)
+  if (releases.length > 0) await addRelease(options, names)
   await report(deploy, deployed)
   notePauses(deploy, deployed)
 }

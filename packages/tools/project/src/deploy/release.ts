@@ -11,7 +11,8 @@ import {
   postJson,
   reworded,
   type Target,
-  type Terminal
+  type Terminal,
+  unless
 } from '@halley/cli-kit'
 import { eachOf } from '@halley/clock'
 import type { ClassView, Release } from 'halley'
@@ -52,8 +53,14 @@ export async function upload(target: Target, { files, pieces }: Page, terminal: 
 }
 
 /** @param page undefined to keep the current one */
-export function addRelease(target: Target, classes: readonly string[], page?: Page): Promise<Release> {
-  return postJson(target, RELEASES_PATH, { classes, page: page?.files })
+export function addRelease(
+  target: Target,
+  classes: readonly string[],
+  page?: Page
+): Promise<Release | undefined> {
+  const added = postJson<Release>(target, RELEASES_PATH, { classes, page: page?.files })
+  // If the releases are somebody else's, classes are deployed without one.
+  return page === undefined ? added.catch(unless('NOT_OWNER')) : added
 }
 
 export interface EarlierRelease {
@@ -84,9 +91,9 @@ export async function earlierRelease(
   return { number: earlier.number, hasOtherPage }
 }
 
-/** Serves the page of that release again. Classes keep the code that they have. */
+/** Serves the page of that release again. Classes keep the code that they have. Somebody else's releases stay as they are. */
 export async function returnToRelease(target: Target, { number }: EarlierRelease): Promise<void> {
-  await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {})
+  await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {}).catch(unless('NOT_OWNER'))
 }
 
 export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
