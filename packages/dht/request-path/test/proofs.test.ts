@@ -8,7 +8,10 @@ function prove(claims: object) {
   const req = sha256(JSON.stringify(['get', 'k', ...Array(10).fill(null)]))
   const parts = [{ alg: 'EdDSA' }, { sub: 'user', iat: 0, jti: 'one', req, ...claims }]
   const proof = `${parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')}.x`
-  const proofs = new Proofs(DEFAULT_QUORUM, () => 0, { isSigned: () => true, isOwnCluster: () => true })
+  const proofs = new Proofs({ quorum: DEFAULT_QUORUM }, () => 0, {
+    isSigned: () => true,
+    isOwnCluster: () => true
+  })
   const proven = proofs.prove({ op: 'get', key: 'k' }, { id: 'A', proof })
   return 'code' in proven ? proven.code : proven.user
 }

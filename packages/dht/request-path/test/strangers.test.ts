@@ -17,6 +17,25 @@ it('a node that is no replica, and never returns a lock, delays one write, and i
   assert.deepEqual(waits, [true, false, false])
 })
 
+it('the coordinator refuses a login that another node claims, unless all nodes are trusted', () => {
+  const usersSeen = (isOpenNetwork: boolean): string[] => {
+    const seen: string[] = []
+    const cluster = new Cluster('ABCDE', {
+      isOpenNetwork,
+      handlers: (invocation) => {
+        if ('caller' in invocation && invocation.caller.user) seen.push(invocation.caller.user)
+        return { handlers: ['onGet'] }
+      }
+    })
+    cluster.request('A', { op: 'put', key: 'k', code: 'export default {}', value: encodeValue({}) })
+    const caller = { id: 'E', login: { user: 'boss' } }
+    cluster.forge('E', 'A', { type: 'request', id: 100, request: { op: 'get', key: 'k' }, caller })
+    cluster.rest(1_000)
+    return seen
+  }
+  assert.deepEqual([usersSeen(false), usersSeen(true)], [['boss'], []])
+})
+
 it('only a node near an object may call in its name, unless all nodes are trusted', () => {
   const callersSeen = (isOpenNetwork: boolean): string[] => {
     const seen: string[] = []

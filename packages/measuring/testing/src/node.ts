@@ -7,7 +7,8 @@ import {
   type ClientResponse,
   type Key,
   orderedKey,
-  sha256
+  sha256,
+  UNTRUSTED_LOGIN
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
 import { type GetOptions, HalleyError, type HalleyNode } from 'halley'
@@ -210,7 +211,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       // Time stands still while a function runs, and until the node has acted on its outcome.
       run: (asked) =>
         new Promise((resolve) => time.handle(id, asked, (outcome) => time.interrupt(() => resolve(outcome)))),
-      prove: proveQuery,
+      prove: (request, caller) =>
+        caller.login && init.trust.isOpenNetwork ? UNTRUSTED_LOGIN : proveQuery(request, caller),
       secret: id
     },
     clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }

@@ -28,6 +28,7 @@ import {
   type Millis,
   type OwnerClaim,
   ownerText,
+  type PeerRules,
   PLAIN_VALUE_BYTES,
   type PutRequest,
   parseQuorum,
@@ -35,6 +36,7 @@ import {
   sha256,
   termsOf,
   toJson,
+  UNTRUSTED_LOGIN,
   type VersionVector
 } from '@halley/model'
 
@@ -65,18 +67,20 @@ export interface Verifier {
   readonly isOwnCluster: (name: string) => boolean
 }
 
+/** `quorum` has the nodes' N, R and W, which fill in those that a user has left out. */
+type ProofsOptions = Pick<PeerRules, 'isOpenNetwork'> & { readonly quorum: Quorum }
+
 export class Proofs {
-  readonly #quorum: Quorum
+  readonly #options: ProofsOptions
   readonly #wall: () => Millis
   readonly #verifier: Verifier | undefined
 
   /**
-   * @param quorum the nodes' N, R and W, which fill in those that a user has left out
    * @param wall the clock by which proofs expire
    * @param verifier without one, every proof is refused
    */
-  constructor(quorum: Quorum, wall: () => Millis, verifier?: Verifier) {
-    this.#quorum = quorum
+  constructor(options: ProofsOptions, wall: () => Millis, verifier?: Verifier) {
+    this.#options = options
     this.#wall = wall
     this.#verifier = verifier
   }
@@ -85,7 +89,8 @@ export class Proofs {
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
     const refusal = 'claim' in request && request.claim && this.#claimRefusal(request, request.claim)
     if (refusal) return refusal
-    if (caller.login !== undefined) return { ...caller, user: caller.login.user }
+    if (caller.login !== undefined)
+      return this.#options.isOpenNetwork ? UNTRUSTED_LOGIN : { ...caller, user: caller.login.user }
     return caller.proof === undefined ? caller : this.#proveSigned(request, caller, caller.proof)
   }
 
@@ -141,7 +146,7 @@ export class Proofs {
       const isSame =
         isWellFormedProof &&
         claims.req === sha256(signedPart(request)) &&
-        hasSignedOptions(request, claims, this.#quorum)
+        hasSignedOptions(request, claims, this.#options.quorum)
       return isSame && this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)
         ? claims
         : undefined

@@ -325,7 +325,7 @@ function createClients(
     standing: { self: identity.id, trust },
     groups: () => node.groups
   })
-  const proofs = new Proofs(settings.quorum, driver.now, verifier)
+  const proofs = new Proofs(trust, driver.now, verifier)
   const classParts: ClassParts = {
     ...classPartsOf(storage, health.log, async (cursor) => (await assembled).export(cursor), stopping),
     ...scans,
