@@ -20,7 +20,6 @@ import {
   type Value
 } from '@halley/model'
 import { HalleyError, invalidRequest } from './errors.ts'
-import { warnAuthor } from './guards.ts'
 import { publicKeyFor, signText } from './operators.ts'
 import type { DeployOptions } from './options.ts'
 
@@ -112,13 +111,10 @@ export function withClaim<Request extends ClaimableRequest>(
     if (asksToOwn) throw invalidRequest('"owned", "adopt" and "handTo" need the key of the owner')
     return request
   }
-  if (request.op === 'put' && !asksToOwn) {
-    if (request.code !== undefined)
-      warnAuthor({}, ['the key of an owner is ignored for a single object, unless you add "owned: true"'])
+  if (request.op === 'put' && request.code === undefined) {
+    if (asksToOwn) throw invalidRequest("only an object with code can have an owner's key")
     return request
   }
-  if (request.op === 'put' && request.code === undefined)
-    throw invalidRequest("only an object with code can have an owner's key")
   const intent = intentOf(options)
   if (ownerKey !== undefined)
     return { ...request, claim: sign(request, ownerKey, intent, Math.round(now()), audience()) }

@@ -205,9 +205,7 @@ export class KeySpace {
       handTo,
       ...claims
     } = rest
-    const isOwners = owned || adopt || handTo !== undefined
-    if (ownerKey !== undefined && !isOwners)
-      warnOfCode([{ message: 'the key of an owner is ignored, unless you add "owned: true"' }])
+    const isOwners = owned || adopt || handTo !== undefined || (ownerKey !== undefined && code !== undefined)
     const owners = {
       ownedBy,
       owned: isOwners || undefined,

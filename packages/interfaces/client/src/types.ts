@@ -66,7 +66,7 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly ownedBy?: string
   /** The key of the object's owner: what `createUser` makes of the text of a key file. */
   readonly ownerKey?: User
-  /** The request is the owner's. Otherwise the key is ignored with a warning, unless `handTo` or `adopt` is given. */
+  /** The request is the owner's, and fails without `ownerKey`. Code with an `ownerKey` implies it. */
   readonly owned?: boolean
   /** With the owner's key: the public key that alone may deploy from now on, or `nobody`. */
   readonly handTo?: string

@@ -157,15 +157,18 @@ test('mistaken options are refused, and a key file may have a BOM and CRLF', asy
   assert.equal((await node.get('k')).ownedBy, ann.publicKey)
 })
 
-test("the key of a program's classes owns no single object by itself", async () => {
-  await using network = await createTestNetwork({ nodes: 3 })
-  const [node] = network.nodes as Nodes
+test('code that is put or deployed with a key belongs to that key', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const node = network.nodes[0]!
   const ownerKey = ann.privateKey
   await node.put('value', { value: 1, ownerKey })
-  await node.put('k', { code: v1, ownerKey })
-  await node.deploy('k', { code: v2, ownerProof: proveOwner(ownerKey, network.time) })
-  const { value, ownedBy } = await node.get('k')
-  assert.deepEqual([value, ownedBy], ['v2', undefined])
+  await node.put('put', { code: v1, ownerKey })
+  await node.deploy('deployed', { code: v1, ownerKey })
+  const ownerOf = async (key: string) => (await node.get(key)).ownedBy
+  const owners = [await ownerOf('value'), await ownerOf('put'), await ownerOf('deployed')]
+  assert.deepEqual(owners, [undefined, ann.publicKey, ann.publicKey])
+  const ownerProof = proveOwner(ownerKey, network.time)
+  await assert.rejects(node.deploy('k', { code: v2, ownerProof }), /unlike one for a class/)
   await assert.rejects(node.put('j', { code: v1, owned: true }), /need the key/)
 })
 

@@ -55,8 +55,10 @@ test('an owner creates, fixes and hands on an object, and readers demand the own
   const [ann, ben] = [await keyOf('ann.pem'), await keyOf('ben.pem')]
   const [v1, v2] = [await write('v1.js', version('v1')), await write('v2.js', version('v2'))]
 
-  // The key alone owns nothing, as before there were owners.
-  assert.match(await halley('deploy', 'plain', v1, ...ann.flags), /no effect without --owned/)
+  await halley('deploy', 'deployed', v1, ...ann.flags)
+  await halley('put', 'put', '--code', v1, ...ann.flags)
+  for (const key of ['deployed', 'put']) assert.ok((await halley('inspect', key)).includes(ann.id))
+  await halley('deploy', 'plain', v1)
   assert.match(await halley('get', 'plain', '--owned-by', ann.id), /belongs to no key/)
   assert.match(await halley('put', 'plain', '--value', '1', '--ttl', '1h'), /--ttl has had no effect/)
 

@@ -49,7 +49,7 @@ import {
   withNodeWarnings
 } from '@halley/project'
 import type { ClassView } from 'halley'
-import { handToOption, showWritten, warnOfSends, warnOfUnusedKey } from './write.ts'
+import { handToOption, implyOwned, showWritten, warnOfSends } from './write.ts'
 
 interface DeployCommand extends OwnedOptions, SaveOptions {
   readonly dryRun?: boolean
@@ -283,7 +283,7 @@ async function report({ options, terminal }: Deploy, deployed: readonly Deployed
 async function deployObject(deploy: Deploy, key: string, file: string, code: string): Promise<void> {
   const { command, options, terminal } = deploy
   const { dryRun: isDryRun = false, signature, pin, update, ownedBy } = options
-  warnOfUnusedKey(command, options, terminal)
+  implyOwned(command)
   if (!options.json && classNameOf(code) !== undefined)
     terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
   warnOfSends(code, options, terminal)

@@ -102,7 +102,7 @@ export function addPut(program: Command, terminal: Terminal): void {
     .addOption(ifMatchOption('fail if the object has changed since the request that returned this context'))
     .option('--signature <text>', 'an operator’s signature of the code, from halley sign', trimPasted)
     .withOwnedBy('put')
-    .option('--owned', 'create the object with the key in --owner-key as its owner')
+    .option('--owned', 'create the object with the project’s key as its owner; --owner-key implies it')
     .addOption(handToOption())
     .withOwnerKey()
     .withQuorum()
@@ -127,7 +127,7 @@ export function addPut(program: Command, terminal: Terminal): void {
       const path = withQuery('', { ...conditionQuery(options), ownedBy: options.ownedBy })
       const given = await contentOf(options)
       const body = bodyOf(given, options)
-      warnOfUnusedKey(command, options, terminal)
+      if (options.code !== undefined) implyOwned(command)
       warnOfSends(body.code, options, terminal)
       const reply = await askAsOwner(
         options,
@@ -155,10 +155,9 @@ export function handToOption(): Option {
   return new Option('--hand-to <key>', text).argParser(heirArgument)
 }
 
-/** `--owner-key` alone is ignored for a single object, as it was before those had owners. */
-export function warnOfUnusedKey(command: Command, options: OwnedOptions, terminal: Terminal): void {
-  if (command.getOptionValueSource('ownerKey') !== 'cli' || asksAsOwner(options)) return
-  printWarning(terminal, options, 'for a single object, --owner-key has no effect without --owned', 'warning')
+/** A key that is named on the command line implies `--owned`. That of the project or the environment does not. */
+export function implyOwned(command: Command): void {
+  if (command.getOptionValueSource('ownerKey') === 'cli') command.setOptionValue('owned', true)
 }
 
 async function contentOf({ code: file, value, valueFile }: PutCommand) {
