@@ -196,6 +196,9 @@ export function rulesOf(entries: readonly SignedEntry[]): SignedRules {
   return (latest && parseRules(latest.body)) ?? {}
 }
 
+/** Begins the refusal of an entry on which the validator has thrown an error or exceeded a limit. */
+export const VALIDATOR_FAILED = 'the validator failed: '
+
 // `guestBytes` is signed as a comment at the end of the validator, because stored signatures cover that form.
 const GUEST_BYTES = /\n\/\/ guestBytes: (\d{1,16})$/
 

@@ -283,3 +283,17 @@ test("a record stays valid if a guest's signature has a point of small order, wh
   const authors = (await home.node.owned.read(key, { everyHome: true })).map(({ author }) => author)
   assert.deepEqual(authors.sort(), [ann.id, bob.id, guest.key].sort())
 })
+
+test('a new validator that throws on a stored entry is refused, and one that returns false removes it', async () => {
+  const key = await newBook()
+  await as(bob).add(key, HELLO)
+  const faulty = 'export default { onValidate: ({ value }) => value.txt.length < 9 }'
+  await assert.rejects(as(ann).share(key, { validator: faulty }), {
+    code: 'CODE_INVALID',
+    message: new RegExp(`${bob.id}.*return false`)
+  })
+  const kept = await as(ann).get(key)
+  assert.deepEqual([kept.entries.length, kept.rules?.validator], [1, validator])
+  await as(ann).share(key, { validator: 'export default { onValidate: () => false }' })
+  assert.deepEqual((await as(ann).get(key)).entries, [])
+})

@@ -37,7 +37,8 @@ import {
   signedKey,
   signedText,
   standingOf,
-  TransitMap
+  TransitMap,
+  VALIDATOR_FAILED
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
@@ -227,7 +228,8 @@ export class EntryVerifier {
       const failure = (yield* this.#failureOf(key, rules, entry)) ?? (yield* loadFailureOf(key, entry))
       if (failure !== undefined) return failure
     }
-    return yield* this.join(key, settled, put)
+    const joined = yield* this.join(key, settled, put)
+    return (rules.validator === rulesOf(held).validator ? undefined : faultyValidator(joined)) ?? joined
   }
 
   /** A join with the entries of an export, which may have been superseded or revoked since. */
@@ -383,6 +385,17 @@ function* loadFailureOf(key: Key, entry: SignedEntry): Work<Failure | undefined>
   return refusal === undefined
     ? undefined
     : { code: 'CODE_INVALID', message: `the validator does not load: ${refusal}` }
+}
+
+/** A new validator that fails on a stored entry is refused: its mistake would remove the entry for good. */
+function faultyValidator({ held, dropped }: Joined): Failure | undefined {
+  for (const { author, name, signature } of held) {
+    const why = dropped.get(signature)?.message
+    if (!why?.startsWith(VALIDATOR_FAILED)) continue
+    const message = `nothing was changed, because on the entry "${name}" of ${author} ${why}. To remove an entry, return false for it, or ban its author`
+    return { code: 'CODE_INVALID', message }
+  }
+  return undefined
 }
 
 const MALFORMED: Failure = {

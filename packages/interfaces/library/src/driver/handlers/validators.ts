@@ -22,6 +22,7 @@ import {
   type SignedEntry,
   sandboxLimits,
   signedKey,
+  VALIDATOR_FAILED,
   type Value
 } from '@halley/model'
 import type { Sandbox } from '@halley/sandbox'
@@ -153,7 +154,7 @@ async function verdictOf(
   if (outcome.ok) return outcome.reply === true ? {} : { refusal: 'onValidate did not return true' }
   const { code, message } = outcome.error
   const isFault = NOT_THE_HANDLERS_FAULT.has(code) || code === 'WALL_CLOCK_EXCEEDED'
-  return isFault ? { fault: message } : { refusal: message }
+  return isFault ? { fault: message } : { refusal: VALIDATOR_FAILED + message }
 }
 
 function shownEntry({ author, name, seq, kind, body }: SignedEntry): Value {
