@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from '@halley/aso'
-import { hasReads, warningsIn } from '@halley/model'
+import { hasReads } from '@halley/model'
 import { classCode, counterCode, MERGING } from '../../../../../test/support/class-code.ts'
 import type Account from './account.ts'
 import type Org from './org.ts'
@@ -146,7 +146,7 @@ test('a check that nothing awaits still refuses the call', async () => {
   assert.equal(await project().first('eve'), false, 'a race handles the errors of its losers')
 })
 
-test('the deploy warns of each condition that is the promise of a read', async () => {
+test('a class does not compile if a condition is a promise', async () => {
   const careless = [
     "if (!comet.object('org', 'a').isMember(user)) return",
     "if (user && !orgOf('a').isMember(user)) return",
@@ -165,17 +165,32 @@ test('the deploy warns of each condition that is the promise of a read', async (
     "return ['a'].map((id) => orgOf(id).isMember(user))",
     'const shared = isMember(user); return [await shared].filter((shared) => !shared)'
   ]
-  const code = await classCode(`import { comet } from 'halley-dht/object'
+  const gate = (bodies: readonly string[]) =>
+    classCode(`import { comet } from 'halley-dht/object'
     const orgOf = (id) => comet.object('org', id)
     function isMember(user) { return orgOf('a').isMember(user) }
     export default class Gate { async #mayEnter(user) { return isMember(user) }
-    ${[...careless, ...careful].map((body, at) => `async m${at}(user) { ${body} }`).join('\n')}
+    ${bodies.map((body, at) => `async m${at}(user) { ${body} }`).join('\n')}
   }`)
-  const lines = warningsIn(code).map((message) => /:(\d+):\d+.*is a promise/.exec(message)?.[1])
-  assert.deepEqual(
-    lines.map(Number).sort((a, b) => a - b),
-    careless.map((_, at) => at + 5)
-  )
+  await gate(careful)
+  for (const body of careless)
+    await assert.rejects(
+      gate([body]),
+      { code: 'CODE_INVALID', line: 5, message: /is a promise.*await/ },
+      body
+    )
+})
+
+test('an async method or function of the author is a promise too', async () => {
+  for (const source of [
+    'export default class { async #ok() { return false } read() { if (!this.#ok()) return 1 } }',
+    'const ok = async () => false; export default class { read() { return ok() ? 1 : 0 } }',
+    `import { comet } from 'halley-dht/object'
+    export default { async ok() { return false }, onGet() { if (this.ok()) return comet.key } }`
+  ])
+    await assert.rejects(classCode(source), { code: 'CODE_INVALID', message: /is a promise/ }, source)
+  await classCode(`const other = { ok() { return true }, run() { return this.ok() ? 1 : 0 } }
+    export default class { async ok() { return other.run() } }`)
 })
 
 const reader = (members: string) =>

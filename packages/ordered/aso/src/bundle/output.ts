@@ -1,6 +1,6 @@
-// Checks a finished bundle, and warns of the author's code that will not do what it seems to: an awaited
-// send, a read that is not awaited, `comet` that is passed on, and `import.meta`. Code that the bundler has
-// dropped as unused does not count.
+// Checks a finished bundle for the author's code that will not do what it seems to. A condition that is not
+// awaited is an error. An awaited send, `comet` that is passed on, and `import.meta` get warnings. Code that
+// the bundler has dropped as unused does not count.
 
 import { SourceMap } from 'node:module'
 import type { Node } from '@babel/types'
@@ -9,7 +9,7 @@ import { propertyOf, walk } from '../syntax/tree.ts'
 import { AWAITED_SEND, awaitedSends } from './awaited-sends.ts'
 import { unseenMembers } from './globals.ts'
 import type { Sources } from './sources.ts'
-import { UNAWAITED_READ, unawaitedReads } from './unawaited-reads.ts'
+import { UNAWAITED_CHECK, unawaitedChecks } from './unawaited-checks.ts'
 
 /** The properties of `import.meta` that tell where a file is. */
 const PLACES = ['url', 'dirname', 'filename', 'resolve']
@@ -20,6 +20,7 @@ const PLACELESS =
 /**
  * @param code ends with its source map
  * @param ownName the file name of a source, if it is the author's
+ * @throws SourceError
  */
 export function checkOutput(
   code: string,
@@ -31,9 +32,9 @@ export function checkOutput(
   if (sources.lacksMetadata && /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code))
     sources.warn(sources.lacksMetadata.message)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
-  const reads = isClass && /\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedReads(program) : []
+  const checks = /\basync\b|\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedChecks(program) : []
   const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
-  const hasFindings = sends.length + reads.length + (unseen?.names.length ?? 0) > 0
+  const hasFindings = sends.length + checks.length + (unseen?.names.length ?? 0) > 0
   // Decoding the source map and walking the program are slow, so most bundles end here.
   if (!hasFindings && !code.includes('import.meta')) return
   const map = new SourceMap(
@@ -45,13 +46,14 @@ export function checkOutput(
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
     return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
   }
+  const unawaited = checks.map(ownPlace).find(Boolean)
+  if (unawaited) throw mistakeAt(unawaited, UNAWAITED_CHECK)
   /** Warns at the first of these nodes that is the author's. */
   const warnAt = (nodes: readonly Node[], message: string): void => {
     const place = nodes.map(ownPlace).find(Boolean)
     if (place) sources.warn(mistakeAt(place, message).message)
   }
   warnAt(sends, AWAITED_SEND)
-  for (const read of reads) warnAt([read], UNAWAITED_READ)
   for (const name of unseen?.names ?? [])
     warnAt(
       unseen?.places ?? [],

@@ -102,7 +102,7 @@ export class Scopes {
     if (node.type === 'CatchClause') this.#declare(namesIn(node.param), node)
     if (isFunction(node)) this.#declare(node.params.flatMap(namesIn), node)
     if (node.type === 'ClassProperty') this.#declare([`.${keyOf(node)}`], this.#program, node.value)
-    if (node.type === 'ClassMethod' || node.type === 'ClassPrivateMethod')
+    if (node.type === 'ClassMethod' || node.type === 'ClassPrivateMethod' || node.type === 'ObjectMethod')
       this.#declare([`.${keyOf(node)}`], this.#program, node.kind === 'method' ? node : null)
   }
 

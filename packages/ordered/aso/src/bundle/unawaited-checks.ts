@@ -1,26 +1,28 @@
-// Finds the conditions that test the promise of a read of another instance (`comet.object`, `comet.queries`) instead of its result, as in `if
-// (!org.isMember(user)) throw …`. A promise is always truthy, so such a check admits everybody, and TypeScript accepts most of its forms.
+// Finds the conditions that test a promise instead of its result, as in `if (!org.isMember(user)) throw …`.
+// The promise comes from an async function, or from a read of another instance (`comet.object`,
+// `comet.queries`). It is always truthy, so such a check admits everybody, and TypeScript accepts most forms.
 //
-// It follows variables, functions and the methods of `this`. A name that is assigned to, or whose declarations differ, gives no warning.
+// It follows variables, functions and the methods of `this`. A name that is assigned to, or whose
+// declarations differ, is not reported.
 
 import type { Node } from '@babel/types'
 import { nameOf, Scopes } from '../syntax/scopes.ts'
 import { isFunction, lastNameIn, walk } from '../syntax/tree.ts'
 import { isRemoteMaker } from './globals.ts'
 
-export const UNAWAITED_READ =
-  'this condition is a promise, which always counts as true, so it checks nothing; await the result first (docs/build/reads.md)'
+export const UNAWAITED_CHECK =
+  'this condition is a promise, which always counts as true, so it checks nothing; put await in front of the call'
 
 /** The methods of arrays that take the result of their callback as a condition. */
 const SEARCHES = /^(?:filter|some|every|find(?:Last)?(?:Index)?)$/
 
-/** How many variables and functions are followed from a condition to a read. */
+/** How many variables and functions are followed from a condition to a promise. */
 const DEPTH = 12
 
 /** `remote`: what `comet.object()` and `comet.queries()` return. */
 type Kind = 'promise' | 'remote'
 
-export function unawaitedReads(program: Node): Node[] {
+export function unawaitedChecks(program: Node): Node[] {
   const conditions: Node[] = []
   const callbacks: Node[] = []
   walk(program, (node) => {
