@@ -15,6 +15,7 @@ import { checkFields, declaredFields, renamePrivates } from './fields.ts'
 import { answersHttp } from './http.ts'
 import { declaredIndexes, isAlwaysWritable } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
+import { markVerdicts } from './joins.ts'
 import { declaredLimits } from './limits.ts'
 import { changesPrevious } from './previous.ts'
 import { TypeNames } from './types.ts'
@@ -42,6 +43,8 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   checkInitialValues(chain)
   const edits = renamePrivates(chain)
   catchVoided(chain, edits)
+  const isRoom = chain.some(extendsRoom)
+  if (isRoom) markVerdicts(chain, edits)
   const crdtFields = crdtFieldsIn(chain)
   moveInitialisers(crdtFields, edits)
   for (const [{ path }, text] of edits) sources.rewritten.set(path, text)
@@ -60,7 +63,6 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   const fields = { ...declaredFields(chain), ...(changesPrevious(chain) && { isShared: true }) }
   const adapted = (methods: string) =>
     `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(fields)})`
-  const isRoom = chain.some(extendsRoom)
   checkRoom(chain, isRoom, sources)
   const table = await tableOf(false)
   const methods = answersHttp(chain) ? `withHttp(Class, ${table})` : table

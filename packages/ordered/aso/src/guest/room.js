@@ -183,6 +183,9 @@ function actAsUser(caller, connection) {
     else Object.assign(caller, { [name]: connection[name] })
 }
 
+/** Wraps each value that onJoin returns (../classes/joins.ts). @param {unknown} value @returns {unknown} */
+export const joinVerdict = (value) => (value instanceof Promise ? value.then(joinVerdict) : (value ?? null))
+
 /** @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers} adapt */
 export function withRoom(Class, methods, adapt) {
   const own = Class.prototype
@@ -198,7 +201,12 @@ export function withRoom(Class, methods, adapt) {
   /** @param {State} state @param {StoredConnection} stored @param {unknown[]} args */
   const admit = (state, stored, args) =>
     then(own.onJoin?.apply(state, args), (info) => {
-      if (info === false || info === null) throw roomError('REFUSED', 'the room has refused this client')
+      if (info === false) throw roomError('REFUSED', 'the room has refused this client')
+      if (info !== undefined && !info)
+        throw roomError(
+          'REFUSED',
+          'the room has refused this client, because onJoin returned a falsy value; true or an object admits'
+        )
       if (info === state)
         throw new TypeError('onJoin has returned this, which would show the state to all who have joined')
       // The hook may have disconnected it.

@@ -1,0 +1,35 @@
+// Rewrites the `return` statements of a room's onJoin, so that a value of undefined refuses the client. A
+// check such as `return user && members.has(user)` gives undefined for an anonymous client. At run time that
+// looks like a handler that returns nothing, which admits.
+
+import type { Node } from '@babel/types'
+import MagicString from 'magic-string'
+import type { Module } from '../bundle/module.ts'
+import { childrenOf, isFunction, keyOf } from '../syntax/tree.ts'
+import { type Declared, membersIn } from './chain.ts'
+
+const VERDICT = '__joinVerdict'
+const IMPORT = `\nimport { joinVerdict as ${VERDICT} } from 'halley:guest/room.js'`
+
+/** Adds the rewrites to `edits`, which holds the edited text of each file. */
+export function markVerdicts(chain: readonly Declared[], edits: Map<Module, MagicString>): void {
+  const changed = new Set<MagicString>()
+  for (const { module, member } of membersIn(chain)) {
+    if (member.type !== 'ClassMethod' || keyOf(member) !== 'onJoin') continue
+    for (const value of returnedIn(member.body)) {
+      // The base class's onJoin is rewritten too, so its undefined means that it has admitted the client.
+      if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value)) continue
+      const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))
+      text.appendLeft(value.start ?? 0, ` ${VERDICT}((`)
+      text.appendLeft(value.end ?? 0, '))')
+      changed.add(text)
+    }
+  }
+  for (const text of changed) text.append(IMPORT)
+}
+
+/** The expressions that a function's body returns, without those of the functions inside it. */
+function returnedIn(node: Node): Node[] {
+  if (node.type === 'ReturnStatement') return node.argument ? [node.argument] : []
+  return isFunction(node) ? [] : childrenOf(node).flatMap(returnedIn)
+}
