@@ -272,7 +272,8 @@ export class Client {
       )
     const lifetime = ttl === undefined ? undefined : durationMs(ttl)
     const valueBytes = code === undefined ? PLAIN_VALUE_BYTES : this.#limits.stateBytes
-    const chosen = n !== undefined || r !== undefined || w !== undefined
+    const unnamed = (['n', 'r', 'w'] as const).filter((name) => options[name] === undefined)
+    const chosen = unnamed.length < 3
     return {
       op: 'put',
       key,
@@ -284,6 +285,7 @@ export class Client {
       ...(update === true ? { update } : {}),
       ...conditionsOf(key, conditions),
       ...(chosen ? { quorum: parseQuorum({ n, r, w }, this.#quorum) } : {}),
+      ...(chosen && unnamed.length > 0 && { unnamed }),
       ...(lifetime === undefined ? {} : { expiresAt: this.#node.now() + lifetime })
     }
   }

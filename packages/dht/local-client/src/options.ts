@@ -91,11 +91,11 @@ export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   readonly value?: T
   /** From an earlier answer, also one that found nothing: the put replaces only the values that it showed. Default: the put replaces all. */
   readonly context?: string
-  /** Copies of the object, at most 20. Default: the node's N. */
+  /** Copies of the object, at most 20. Default: as the object has it, or else the node's N. */
   readonly n?: number
-  /** Copies that a read waits for, at most `n`. Default: the node's R, or `n` if that is less. */
+  /** Copies that a read waits for, at most `n`. Default: as the object has it, or else the node's R, or `n` if that is less. */
   readonly r?: number
-  /** Copies that a write waits for, at most `n`. Default: the node's W, or `n` if that is less. */
+  /** Copies that a write waits for, at most `n`. Default: as the object has it, or else the node's W, or `n` if that is less. */
   readonly w?: number
   /** Lifetime: milliseconds, or text such as `8h`, at most ten years. Default: forever. For `set`, `keep` leaves it as it is. */
   readonly ttl?: number | string

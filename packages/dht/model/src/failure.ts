@@ -413,3 +413,9 @@ export interface Failure {
 
 /** What may keep a node from working although it answers: a disk that hangs, or a sandbox that does not answer. */
 export type StalledPart = 'disk' | 'sandbox'
+
+/** The handler that has thrown a `Refusal`, if that is the failure. Only the message names the class of the error. */
+export function refuserOf({ code, message }: Pick<Failure, 'code' | 'message'>): string | undefined {
+  if (code !== 'HANDLER_THREW') return undefined
+  return /^(?:the constructor or )?(\w+) threw Refusal \[/.exec(message)?.[1]
+}

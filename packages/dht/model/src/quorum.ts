@@ -29,6 +29,12 @@ export function parseQuorum(
   return { n, r, w }
 }
 
+/** The quorum after a put that has named only some numbers of `asked`. The others stay, as far as they fit. */
+export function changedQuorum(own: Quorum, asked: Quorum, unnamed: readonly (keyof Quorum)[]): Quorum {
+  const named: Partial<Quorum> = { ...asked, ...Object.fromEntries(unnamed.map((name) => [name, undefined])) }
+  return parseQuorum(named, { ...own, n: Math.max(own.n, named.r ?? 1, named.w ?? 1) })
+}
+
 /** What a program demands by naming some of the numbers. N brings its default R and W. Any other missing number is as low as it can be. */
 export function namedQuorum({ n, r, w }: { [Name in keyof Quorum]?: number | undefined }): Quorum {
   const lowest = { n: Math.max(r ?? 1, w ?? 1), r: 1, w: 1 }

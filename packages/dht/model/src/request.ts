@@ -99,6 +99,8 @@ export interface PutRequest extends Extensible {
   /** The context of an earlier get or put: this put supersedes the plain values that it knows. Without it the put supersedes them all. */
   readonly context?: VersionVector
   readonly quorum?: Quorum
+  /** The numbers of `quorum` that the client has not named. An object that has its own keeps them. */
+  readonly unnamed?: readonly (keyof Quorum)[]
   readonly expiresAt?: Millis
   /** With `over: 'set'`, instead of `expiresAt`: the value expires when the last of the versions that it replaces would have. */
   readonly keeps?: 'lifetime'

@@ -60,6 +60,7 @@ export function warningsOf(
   const checks = [
     forgottenChanges,
     arrowsWithThis,
+    doubledByUpgrade,
     nullFromDelete,
     privateFields,
     selfForThis,
@@ -316,6 +317,42 @@ function arrowsWithThis(module: ObjectModule): Finding[] {
     const at = thisIn(arrow)
     const message = `${name} is an arrow function, in which \`this\` is undefined: write it as a method, ${name}() { … }`
     return at === undefined ? [] : { message, at }
+  })
+}
+
+/** Finds an onUpgrade that adds a property of `previous` to the same one of `this`, which has that data already. */
+function doubledByUpgrade(module: ObjectModule): Finding[] {
+  const handler = module.resolve(module.members.get('onUpgrade') ?? module.exported)
+  const [previous] = isFunction(handler) ? handler.params : []
+  if (previous === undefined) return []
+  const destructured = membersOf(previous.type === 'ObjectPattern' ? previous.properties : [])
+  const oldProperty = (value: Node): string | undefined => {
+    const node = value.type === 'LogicalExpression' ? value.left : value
+    if (node.type === 'Identifier') return destructured.has(node.name) ? node.name : undefined
+    return isMember(node) && previous.type === 'Identifier' && nameOf(node.object) === previous.name
+      ? propertyOf(node)
+      : undefined
+  }
+  const ownProperty = (node: Node): string | undefined =>
+    isMember(node) && node.object.type === 'ThisExpression' ? propertyOf(node) : undefined
+  const copied = new Set<string | undefined>()
+  const assigned = new Set<string | undefined>()
+  const additions = new Map<string | undefined, Node>()
+  for (const node of descendantsOf(handler)) {
+    const call = methodCall(node)
+    if (call?.method === 'forEach') copied.add(oldProperty(call.object))
+    if (call?.method === 'push' || call?.method === 'unshift') additions.set(ownProperty(call.object), node)
+    if (node.type === 'SpreadElement') copied.add(oldProperty(node.argument))
+    if (node.type === 'ForOfStatement') copied.add(oldProperty(node.right))
+    if (node.type !== 'AssignmentExpression') continue
+    if (node.operator === '=') assigned.add(ownProperty(node.left))
+    if (node.operator !== '+=') continue
+    copied.add(oldProperty(node.right))
+    additions.set(ownProperty(node.left), node)
+  }
+  return [...additions].flatMap(([name, at]) => {
+    const message = `this.${name} has its old data when onUpgrade begins, so this adds them a second time: remove it, or assign to this.${name}`
+    return name !== undefined && copied.has(name) && !assigned.has(name) ? { message, at } : []
   })
 }
 

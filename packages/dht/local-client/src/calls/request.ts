@@ -8,6 +8,7 @@ import {
   OUT_OF_TURN,
   PAYLOAD_BYTES,
   type ResultDecoder,
+  refuserOf,
   type SeenRead,
   type Value
 } from '@halley/model'
@@ -72,11 +73,4 @@ export function methodError(error: HalleyError, method: string): HalleyError {
 export function handlerError(error: HalleyError): HalleyError {
   const handler = refuserOf(error)
   return handler === undefined ? error : methodError(error, handler)
-}
-
-/** The handler that has thrown a `Refusal`, if that is the failure. Only the message has the name of what was thrown. */
-export function refuserOf({ code, message }: Pick<HalleyError, 'code' | 'message'>): string | undefined {
-  return code === 'HANDLER_THREW'
-    ? /^(?:the constructor or )?(\w+) threw Refusal \[/.exec(message)?.[1]
-    : undefined
 }

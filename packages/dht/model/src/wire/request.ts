@@ -5,7 +5,7 @@ import { fromLegacyPut } from '../old-data/conditions.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
 import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
-import { oneOf, text } from './codecs.ts'
+import { list, oneOf, text } from './codecs.ts'
 import { type Extensible, TaggedFields } from './fields.ts'
 import {
   checkedPut,
@@ -47,6 +47,7 @@ const FIELDS: Readonly<
     restored: { tag: 2, codec: { write: writeRecord, read: (from) => readRecord(from) }, isRequired: true },
     over: { tag: 3, codec: oneOf(['set', 'deploy', 'rehearse']), isRequired: true },
     keeps: { tag: 4, codec: oneOf(['lifetime']), isRequired: true },
+    unnamed: { tag: 12, codec: list(oneOf(['n', 'r', 'w']), 2) },
     ownerProof: { tag: 5, codec: text(256) },
     ownedBy: OWNED_BY,
     claim: CLAIM

@@ -2,7 +2,7 @@
 // handler, and how much of each limit it used.
 
 import { aligned, CliError, grouped, nearestLimit, printableLine } from '@halley/cli-kit'
-import { toJson, type Value } from '@halley/model'
+import { refuserOf, toJson, type Value } from '@halley/model'
 import type { Failed, Finished } from '@halley/sandbox'
 import type { AnsweredCall, Share, Warning } from '@halley/testing/trial'
 import type { HalleyError } from 'halley'
@@ -47,7 +47,10 @@ export function show(
   ].join('\n')
 }
 
-export function failure(main: string, { error, logs, usage }: Failed): CliError {
+export function failure(main: string, failed: Failed): CliError {
+  const { error, logs, usage } = failed
+  const refuser = refuserOf(error)
+  if (refuser !== undefined) return methodFailure(main, failed, refuser)
   const { code, message, ...details } = error
   const { line, column } = details
   const file = fileOf(main, details.file)
