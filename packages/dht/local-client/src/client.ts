@@ -444,7 +444,7 @@ export class Client {
 
   async delete(
     key: string,
-    { payload, context, pin, ownedBy, ...options }: DeleteOptions = {}
+    { payload, context, pin, ownedBy, force, ...options }: DeleteOptions = {}
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
     checkOptions('delete', options)
@@ -457,6 +457,7 @@ export class Client {
           ...decodedContext(this.#key(key), context),
           ...pinOf(pin),
           ...demandOf(key, ownedBy),
+          ...(force === true && { force }),
           ...conditionsOf(this.#key(key), options)
         },
         options

@@ -29,7 +29,13 @@ const METHODS = {
   set: SET satisfies OptionNames<SetOptions>,
   deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<DeployOptions>,
   get: { ...EXPECTED, payload: true, wait: true, ownCopy: true } satisfies OptionNames<GetOptions>,
-  delete: { ...CONDITIONAL, ...OWNER, payload: true, context: true } satisfies OptionNames<DeleteOptions>,
+  delete: {
+    ...CONDITIONAL,
+    ...OWNER,
+    payload: true,
+    context: true,
+    force: true
+  } satisfies OptionNames<DeleteOptions>,
   call: CALL satisfies OptionNames<CallOptions>,
   query: { ...ASKED, isVisitor: true },
   // The options of an instance apply to its calls and to its watches.

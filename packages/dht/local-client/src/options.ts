@@ -197,8 +197,13 @@ export interface Logged {
 }
 
 export interface DeleteOptions<T = Value> extends Conditional, InspectOptions {
-  /** As for a put. A delete is the owner's as soon as it has the key. */
+  /** Fails without the owner's key. A delete that has the key is the owner's anyway. Default: false. */
   readonly owned?: boolean
+  /**
+   * Deletes the object whoever created it, and without running its onDelete. On an open network, this node has to be the creator, one of the
+   * key's homes, or named by their `allowExport`. Default: false.
+   */
+  readonly force?: boolean
   /** The handlers' `caller.payload`. */
   readonly payload?: T
   /** From an earlier answer: only the versions that it showed are deleted. */

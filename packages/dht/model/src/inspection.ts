@@ -1,4 +1,5 @@
 // What an inspection leaves out: what its caller may not see, and what it would list twice.
+import type { OutboxSummary } from './mail.ts'
 import { sameContent } from './record/reconcile.ts'
 import type { Sibling } from './record/record.ts'
 import { sameTimers } from './record/timer.ts'
@@ -16,6 +17,23 @@ export function withoutFailureMessages<Version extends Failures>(version: Versio
       upgradeFailure: { codeHash: upgradeFailure.codeHash, code: upgradeFailure.code }
     })
   }
+}
+
+/** The version with numbers for the names of its timers, which a handler may have made of a state that `onGet` hides. */
+export function withoutTimerNames(version: VersionSummary): VersionSummary {
+  const { timers, timerFailures } = version
+  const numbers = new Map<string, number>()
+  const hide = (name: string): string => `(hidden ${numbers.getOrInsert(name, numbers.size + 1)})`
+  return {
+    ...version,
+    ...(timers && { timers: timers.map((timer) => ({ ...timer, name: hide(timer.name) })) }),
+    ...(timerFailures && { timerFailures: timerFailures.map((one) => ({ ...one, timer: hide(one.timer) })) })
+  }
+}
+
+/** Only how many sends wait. Their receivers and errors may show what the object keeps from its readers. */
+export function withoutSends({ size }: OutboxSummary): OutboxSummary {
+  return { size, waiting: [], failed: [] }
 }
 
 /** Two coordinators may store equal versions, as when both merge. Readers see them as one, so only the last is listed, unless their timers differ. */

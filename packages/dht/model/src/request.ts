@@ -197,6 +197,8 @@ export interface DeleteRequest extends Extensible {
   readonly ownedBy?: string
   /** The signature with which the owner deletes an object that has no onDelete. */
   readonly claim?: OwnerClaim
+  /** An operator's delete, which asks neither the handlers nor the creator. */
+  readonly force?: true
   readonly conditions?: Conditions
 }
 

@@ -187,6 +187,8 @@ export interface InspectResponse extends SuccessResponse {
   readonly spent: BudgetUsage
   /** For an ordered object whose messages or webhooks wait, or have failed. */
   readonly outbox?: OutboxSummary
+  /** The caller may not see the sends of the outbox, which its group adds. It is never sent. */
+  readonly hidesSends?: true
   /** Present if the object is stuck. */
   readonly stuck?: readonly Stuck[]
 }

@@ -17,14 +17,14 @@ import {
   type Sibling
 } from '@halley/model'
 import type { ObjectsOptions } from './options.ts'
-import { notOwner } from './owners.ts'
+import { notOwner, OUTDATED, provesOwner } from './owners.ts'
 import type { ClassCreator } from './step.ts'
 import type { TurnRequest } from './turn-request.ts'
 
 export interface Asking {
   readonly request: TurnRequest
   readonly caller: Caller
-  readonly options: Pick<ObjectsOptions, 'isClosed' | 'isOpenNetwork'>
+  readonly options: Pick<ObjectsOptions, 'isClosed' | 'isOpenNetwork' | 'exporters'>
   /** The class that has the key, if this node knows of one. */
   readonly target?: ClassCreator | undefined
 }
@@ -34,7 +34,7 @@ export function isCreator(asking: Asking, version: Sibling, all: readonly Siblin
   if (parseStub(version.code?.source) !== undefined) return isCreatorOfClass(asking)
   const { request, caller, options } = asking
   const ownership = latestOwnership(all, version)
-  if (ownership !== undefined) return holderOf(ownership) === claimOf(request)?.key
+  if (ownership !== undefined) return provesOwner(request, ownership)
   // A node runs the handlers of strangers' objects too, so their requests do not have its rights.
   if (caller.object !== undefined) return false
   if (options.isClosed === true || caller.id === version.owner) return true
@@ -69,7 +69,8 @@ export function notCreator(
   }
   if (ownership !== undefined) {
     const key = claimOf(request)?.key
-    const why = key === undefined ? 'no key was given' : `the given key is ${key}`
+    if (key === holderOf(ownership)) return OUTDATED
+    const why = key === undefined ? 'no key was given (ownerKey, --owned)' : `the given key is ${key}`
     const failure = notOwner(ownership, `${action} the object, and ${why}`)
     return { ...failure, message: failure.message + remedy }
   }

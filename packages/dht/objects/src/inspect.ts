@@ -13,8 +13,8 @@ import {
   failedUpgradeOf,
   type InspectResponse,
   isDeletion,
-  latestOwnership,
   type Millis,
+  mayExport,
   NO_USAGE,
   type NodeId,
   type ObjectRecord,
@@ -28,13 +28,13 @@ import {
   successorsAmong,
   type VersionSummary,
   withoutEquals,
-  withoutFailureMessages
+  withoutFailureMessages,
+  withoutTimerNames
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
 import { isTrusted } from './budgets/trust.ts'
 import type { Chains } from './chains.ts'
 import { type Asking, isCreator } from './creator.ts'
-import { isInstance } from './events/instance.ts'
 import { handles } from './step.ts'
 import { ownerOf, type Turn } from './turn.ts'
 
@@ -83,7 +83,9 @@ export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSu
     const upgradeFailure = successor && failedUpgradeOf(version)
     const all = { ...summary(version), ...defined({ timerFailures: version.timerFailures, upgradeFailure }) }
     // The new code decides what a get shows of a version that it will upgrade.
-    return maySeeState(turn, successor ?? version, versions) ? all : withoutFailureMessages(all)
+    const deciding = successor ?? version
+    if (maySeeState(turn, deciding, versions)) return all
+    return withoutFailureMessages(maySeeNames(turn, deciding, versions) ? all : withoutTimerNames(all))
   })
 }
 
@@ -97,12 +99,22 @@ export function visibleStuck(
   return maySeeAll ? stuck : stuck.map(({ message: _, ...rest }) => rest)
 }
 
-/** Whether a get, or the dry run of a deploy, would show the caller the state whatever the handlers say. */
-function maySeeState(asking: Asking, version: Sibling, all: readonly Sibling[]): boolean {
-  if (!handles(version, 'onGet')) return true
-  // A gateway passes the message on to whoever has signed, so a signature must not gain the node's right.
-  const owner = isInstance(version) ? asking.target?.owner : latestOwnership(all, version)
-  return (owner !== undefined || claimOf(asking.request) === undefined) && isCreator(asking, version, all)
+function maySeeState(turn: Asking, version: Sibling, all: readonly Sibling[]): boolean {
+  return !handles(version, 'onGet') || isCreator(asSigner(turn), version, all)
+}
+
+/** Whether the caller may see the names of timers and the receivers of sends: as the creator, or as an operator who may export the object anyway. */
+export function maySeeNames(turn: Asking, version: Sibling | undefined, all: readonly Sibling[]): boolean {
+  const asking = asSigner(turn)
+  return (
+    mayExport(asking.options, asking.caller.id) || (version !== undefined && isCreator(asking, version, all))
+  )
+}
+
+/** A gateway passes the whole answer on to whoever has signed the request, so a signature must not gain the rights of its node. */
+function asSigner(turn: Asking): Asking {
+  if (claimOf(turn.request) === undefined) return turn
+  return { ...turn, caller: { id: '' }, options: { isOpenNetwork: true } }
 }
 
 function summary(version: Sibling): VersionSummary {

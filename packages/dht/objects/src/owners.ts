@@ -30,6 +30,7 @@ import {
   withoutOutranked
 } from '@halley/model'
 import type { EventFacts } from './step.ts'
+import type { TurnRequest } from './turn-request.ts'
 
 /** Whether the holder of the public key has signed the text. It may throw if the key is malformed. */
 export type IsSigned = (publicKey: string, text: string, signature: string) => boolean
@@ -129,6 +130,14 @@ export function ownerMismatch({ request, live }: EventFacts): Failure | undefine
   return { code: 'OWNER_MISMATCH', message, details: { ownedBy, ...defined({ found }) } }
 }
 
+/** Whether the key that holds the object has signed the request. A delete that was signed before the last deploy may be meant for an earlier object. */
+export function provesOwner(request: TurnRequest, ownership: Ownership): boolean {
+  const claim = claimOf(request)
+  return (
+    claim?.key === holderOf(ownership) && (request.op !== 'delete' || claim.signedAt >= ownership.signedAt)
+  )
+}
+
 /** Why the request may not give these versions new code. */
 export function deployRefusal(request: PutRequest, versions: readonly Sibling[]): Failure | undefined {
   const { claim } = request
@@ -168,7 +177,7 @@ const NOT_ADOPTED: Failure = {
     'the object does not belong to this key yet, so a stranger may have made its state. If you trust that state, deploy with "adopt"'
 }
 
-const OUTDATED: Failure = {
+export const OUTDATED: Failure = {
   code: 'NOT_OWNER',
   message:
     "the proof of the owner's key is older than the last deploy to this object. Sign again; if that does not help, check the clocks of the machines that deploy"

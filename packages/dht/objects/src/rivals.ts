@@ -103,17 +103,15 @@ export function isKin({ code, ownership }: Sibling, own: readonly Sibling[]): bo
 
 /** Whether an event for the object (`own`) sees an outranked rival. A write sees those that it may merge or supersede. */
 function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sibling[]): boolean {
-  const { source, handlers = [] } = rival.code ?? {}
   const isForeign = !isKin(rival, own)
   // An instance would make the key that of a class.
-  if (isForeign && parseStub(source) !== undefined) return false
+  if (isForeign && parseStub(rival.code?.source) !== undefined) return false
+  const isGuarded = isForeign && rival.code !== undefined
   switch (request.op) {
     case 'put':
-      return (
-        !deploys(request) && !(isForeign && (handlers.includes('onUpdate') || rival.ownership !== undefined))
-      )
+      return !deploys(request) && !isGuarded
     case 'delete':
-      return !(isForeign && handlers.includes('onDelete'))
+      return request.force === true || !isGuarded
     case 'get':
       // With the capability of a waiting client, the rival could reply in the object's place.
       return (request.mail ?? request.source) === undefined && !(isForeign && caller.capability !== undefined)

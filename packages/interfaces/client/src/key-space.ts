@@ -158,7 +158,7 @@ export class KeySpace {
     return update(object, change, options, this.#timeoutMs)
   }
 
-  /** Deletes an object; its `onDelete` may refuse. If there is none, `found` is false. */
+  /** Deletes an object. If it has code, its `onDelete` decides, and without one only its creator may. If there is none, `found` is false. */
   async delete<P = Value>(
     key: string,
     options: DeleteOptions<Sent<P>> = {}
@@ -169,13 +169,15 @@ export class KeySpace {
     }
   > {
     checkOptions('delete', options)
-    const { context, pin, ownedBy, ifMatch, ifNoneMatch } = options
+    const { context, pin, ownedBy, ifMatch, ifNoneMatch, ownerKey } = options
     const payload = payloadOf(options)
     // The conditions of the write. They go into the headers, and the signature covers them too.
     const bound = { context, pin, ifMatch, ifNoneMatch }
-    const path = this.#pathOf(key, { payload, ownedBy })
-    const http = { method: 'DELETE', path, headers: headersOf(bound) } as const
+    const owned = options.owned || ownerKey !== undefined || undefined
+    const path = this.#pathOf(key, { payload, ownedBy, owned, force: options.force === true || undefined })
     const signed = this.#marked({ op: 'delete', key, payload, ...bound })
+    const proof = ownerKey && (await this.#caller.asOwner(ownerKey, signed, {}))
+    const http = { method: 'DELETE', path, headers: { ...headersOf(bound), ...proof } } as const
     const reply = await this.#caller.ask(http, signed, this.#termsOf(options))
     return reply.status === 404
       ? { found: false, versions: [], context: '' }

@@ -24,7 +24,14 @@ const METHODS = {
   set: { ...WRITE, ...KEPT } satisfies OptionNames<Types.SetOptions>,
   deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<Types.DeployOptions>,
   update: { ...KEPT, signal: true } satisfies OptionNames<Types.UpdateOptions>,
-  delete: { ...CONDITIONAL, payload: true, context: true } satisfies OptionNames<Types.DeleteOptions>,
+  delete: {
+    ...CONDITIONAL,
+    payload: true,
+    context: true,
+    ownerKey: true,
+    owned: true,
+    force: true
+  } satisfies OptionNames<Types.DeleteOptions>,
   object: { wait: true, signal: true } satisfies OptionNames<Types.ObjectOptions>,
   queries: { signal: true } satisfies OptionNames<Types.QueryOptions>,
   workflow: { signal: true },

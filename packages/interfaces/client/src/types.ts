@@ -96,7 +96,11 @@ export interface DeployOptions
   readonly dryRun?: boolean
 }
 
-export interface DeleteOptions<T = Value> extends Conditional {
+export interface DeleteOptions<T = Value> extends Conditional, Pick<PutOptions, 'ownerKey'> {
+  /** Fails without the owner's key. A delete that has the key is the owner's anyway. */
+  readonly owned?: boolean
+  /** Deletes the object whoever created it, and without running its `onDelete`. The token needs the scope `operate`. */
+  readonly force?: boolean
   /** SHA-256 of the code that the object must have. Not for ordered objects. */
   readonly pin?: string
   /** The public key that the object must [belong to](../build/objects/guarding.md#an-owner). */

@@ -67,17 +67,17 @@ export interface OwnerIntent {
   readonly handTo?: string | undefined
 }
 
-/** Signs a put or a deploy as the object's owner. packages/dht/model/src/record/ownership.ts has the format. */
+/** Signs a put, a deploy or a delete as the object's owner. packages/dht/model/src/record/ownership.ts has the format. */
 export async function proveOwner(
   owner: User,
-  { key, code = '', value, over }: Signed,
+  { op, key, code = '', value, over }: Signed,
   { adopt, handTo }: OwnerIntent,
   names: Terms['aud'] = []
 ): Promise<string> {
   const hash = async (text: string) => hexOf(await signerOf(owner).hash(bytesOf(text)))
   const [time, audience] = [Math.round(wallMs()), names.join()]
   const terms = JSON.stringify([
-    over ?? 'put',
+    over ?? op,
     audience,
     value === undefined ? null : [value],
     adopt === true,

@@ -5,7 +5,7 @@ import { fromLegacyPut } from '../old-data/conditions.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
 import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
-import { list, oneOf, text } from './codecs.ts'
+import { list, oneOf, PRESENCE, text } from './codecs.ts'
 import { type Extensible, TaggedFields } from './fields.ts'
 import {
   checkedPut,
@@ -55,8 +55,9 @@ const FIELDS: Readonly<
   delete: new TaggedFields<DeleteRequest>({
     conditions: CONDITIONS,
     ownedBy: OWNED_BY,
-    // A node that ignores the claim allows no more than it would without one.
-    claim: { tag: CLAIM.tag, codec: OWNER_CLAIM }
+    // A node that ignores these two allows no more than it would without them.
+    claim: { tag: CLAIM.tag, codec: OWNER_CLAIM },
+    force: { tag: 8, codec: PRESENCE }
   }),
   inspect: new TaggedFields<InspectRequest>({ claim: CLAIM })
 }

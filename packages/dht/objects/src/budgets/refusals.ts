@@ -66,6 +66,7 @@ export class Refusals {
 
 function isOwnerWrite(event: Event, { owner, holder }: Refusal): boolean {
   if (isGetOrCall(event.request)) return false
+  if (event.request.op === 'delete' && event.request.force) return true
   return actsAsOwner(event, owner) || (holder !== undefined && claimOf(event.request)?.key === holder)
 }
 

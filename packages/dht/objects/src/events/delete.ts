@@ -2,10 +2,13 @@
 // each live version may. Code without an onDelete refuses everybody but its creator (../creator.ts). A tombstone then supersedes the versions,
 // and is kept until every replica has it. Equal versions, which two coordinators may write for one put, are deleted together.
 //
+// An operator's delete (`force`) asks nobody. It needs the same standing as an import (restore.ts), which could replace the object anyway.
+//
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import {
   type DeleteRequest,
   type Edit,
+  type Failure,
   hasSeen,
   isOrdered,
   isRetry,
@@ -19,9 +22,17 @@ import { type Answer, type EventFacts, handles, invoke, localChange, refused, ty
 import { stateParts } from './crdt.ts'
 import { answerOf } from './put-commit.ts'
 
+const NOT_AN_OPERATOR: Failure = {
+  code: 'REFUSED',
+  message:
+    'a forced delete bypasses the handlers, so on an open network it has to go through one of the homes of the key, or through a node that they name with --allow-export'
+}
+
 export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const { request, record, live, outcomes } = facts
-  const { context } = request
+  const { context, force } = request
+  if (force && facts.stranger && !live.every((version) => isCreator(facts, version, live)))
+    return { do: 'fail', failure: NOT_AN_OPERATOR }
   const covered = (isCovered: typeof hasSeen) =>
     live.filter(
       (sibling) => context === undefined || storedAs(facts, sibling).some((one) => isCovered(context, one))
@@ -34,11 +45,12 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
-  const barred = own.filter((sibling) => isBarred(facts, sibling))
+  const asked = force ? [] : own
+  const barred = asked.filter((sibling) => isBarred(facts, sibling))
   const foreign = barred.at(-1)
   if (foreign !== undefined && own.every((sibling) => sibling.code === undefined || barred.includes(sibling)))
     return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
-  const deciders = own.filter((sibling) => handles(sibling, 'onDelete'))
+  const deciders = asked.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
   const staying = ignoredRefusers(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling) && !barred.includes(sibling))

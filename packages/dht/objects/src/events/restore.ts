@@ -1,8 +1,8 @@
 // The restore event: a put of versions from an export. They replace whatever is there, and keep their state, code, timers, lifetimes and
 // owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
 //
-// On an open network, an instance, or an object with an onUpdate or an owner, is restored only through one of its homes, or through a node that the operator has named. Any
-// other object needs no such guard, because an ordinary put could replace it too.
+// On an open network, an object with code is replaced only through one of its homes, a node that the operator has named, or the node that
+// put it. An object with an owner's key needs one of the first two, even under a free key.
 //
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
 // versions count as written now. With their old times they would look like copies that have missed a deletion.
@@ -20,16 +20,18 @@ import {
   type PutRequest,
   type ReadObject
 } from '@halley/model'
+import { isCreator } from '../creator.ts'
 import { contextAfter, newIncarnation } from '../edits.ts'
 import { hasOwner } from '../owners.ts'
-import { type EventFacts, handles, type Step } from '../step.ts'
+import { present } from '../rivals.ts'
+import type { EventFacts, Step } from '../step.ts'
 import { isInstance } from './instance.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 const GUARDED: Failure = {
   code: 'REFUSED',
   message:
-    'there is an object that decides about puts, or the object has an owner, and an import would bypass that. Import through one of its homes, or through a node that they name with --allow-export'
+    'there is an object with code that another node has put, or the object has an owner, and an import would bypass its handlers. Import through one of its homes, or through a node that they name with --allow-export'
 }
 
 /** Whether the node is neither one of the object's replicas, nor named by the operator. */
@@ -42,11 +44,12 @@ export function isStranger(
 }
 
 export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectRecord): Step {
-  const { record, live, caller, now } = facts
+  const { record, caller, now } = facts
+  const live = present(facts)
   // An owner's signature does not cover the state, so a stranger could pass off its own under a free key.
   const isGuarded =
     [...live, ...siblings].some(hasOwner) ||
-    live.some((version) => handles(version, 'onUpdate') || isInstance(version))
+    live.some((version) => version.code && (isInstance(version) || !isCreator(facts, version, live)))
   if (facts.stranger && isGuarded) return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(facts)

@@ -17,7 +17,14 @@ import {
 } from '@halley/model'
 import type { ObjectsEffect } from '../effects.ts'
 import { countTick } from '../events/tick.ts'
-import { budgetUsageOf, inspection, type OwnerStorage, summaries, visibleStuck } from '../inspect.ts'
+import {
+  budgetUsageOf,
+  inspection,
+  maySeeNames,
+  type OwnerStorage,
+  summaries,
+  visibleStuck
+} from '../inspect.ts'
 import { allOf, type Invocation } from '../invocation.ts'
 import { withReads } from '../reads.ts'
 import { ReplicaFailures } from '../replica-failures.ts'
@@ -36,7 +43,7 @@ export interface InspectionSources {
 export class Results {
   readonly #parts: TurnParts
   readonly #sources: InspectionSources
-  /** The timers that have failed at this replica. Inspections and the responses to writes report them. */
+  /** The timers that have failed at this replica. Inspections report them. */
   readonly #replicaFailures = new ReplicaFailures()
 
   constructor(parts: TurnParts, sources: InspectionSources) {
@@ -102,7 +109,9 @@ export class Results {
     const verified = owners.verified(key, siblings)
     const stuck = visibleStuck(turn, verified, this.#sources.stuckOf?.(key, object.record) ?? [])
     const inspected = inspection(object, summaries(turn, verified), self, spent)
-    return stuck.length === 0 ? inspected : { ...inspected, stuck }
+    const latest = verified.at(-1)
+    const hidesSends = !maySeeNames(turn, latest, verified)
+    return { ...inspected, ...(stuck.length > 0 && { stuck }), ...(hidesSends && { hidesSends }) }
   }
 }
 
@@ -123,7 +132,7 @@ const TOO_MANY_TIMERS: Failure = {
   message: `the merged object would have more than ${TIMERS} timers`
 }
 
-/** Reports in the object's log that it is stuck. Every reader sees the log, so the line has no message of an error. It belongs to no turn. */
+/** Reports in the object's log that it is stuck. The message of its error is left to an inspection. It belongs to no turn. */
 export function stuckLine(key: Key, stuck: Stuck): ObjectsEffect & { type: 'sandbox.rejected' } {
   const { code, cause, remedy } = explainStuck(stuck)
   const failure = { code, message: `${cause}. ${remedy}` }

@@ -11,8 +11,8 @@
 //   beside     supersedes none, and adds an object of its own        a put made during a partition   as `unguarded`, if a partition can explain it
 //   forged     supersedes one without naming its incarnation         a visitor imports over a guard  never
 //
-// The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the object
-// has an onUpdate or an onDelete, and the sender has not been one of its replicas lately (model/src/tenures.ts).
+// The incarnation id (`born`) is 64 random bits that only copies contain. So it proves that the sender has had a copy. But the record is "late" if the
+// sender has not been one of its replicas lately (model/src/tenures.ts).
 //
 // Only methods may create an instance of a class. So a node that is far from the key, and was not its replica lately, cannot bring in a new one.
 //
@@ -33,7 +33,6 @@ import {
   mergeToFit,
   type NodeId,
   type ObjectRecord,
-  OWNED_MARK,
   ownQuorum,
   parseStub,
   predecessorsOf,
@@ -162,15 +161,12 @@ export class Senders {
   }
 
   /**
-   * Whether the node has lost its right to change the known object. Never true for an object without onUpdate, onDelete and an owner, which any client could replace or
-   * delete anyway.
+   * Whether the node has lost its right to change the known object. Never true for a plain value, which any client could replace anyway.
    * @param absent nodes that are up, but take no copies
    */
   isLate(node: NodeId, key: Key, known: ObjectRecord, absent?: ReadonlySet<NodeId>): boolean {
     const { self, options, replica, tenures, wall } = this.#init
-    const isGuarded = liveSiblings(known, wall()).some(({ code }) =>
-      code?.handlers.some((name) => name === 'onUpdate' || name === 'onDelete' || name === OWNED_MARK)
-    )
+    const isGuarded = liveSiblings(known, wall()).some(({ code }) => code !== undefined)
     const isAbsent = (other: NodeId): boolean =>
       other === self ? replica.isFull : absent?.has(other) === true
     return isGuarded && !mayExport(options, node) && tenures.isOver(node, key, this.#nOf(known), isAbsent)

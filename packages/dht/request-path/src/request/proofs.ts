@@ -17,6 +17,7 @@ import {
   type ClaimableRequest,
   type ClientRequest,
   type Conditions,
+  type DeleteRequest,
   decodeBoxed,
   durationMs,
   type EncodedValue,
@@ -226,9 +227,13 @@ export function proofOf(
  */
 function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'>>
-  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`, and a
-  // `claim` has its own signature.
+    request as Partial<
+      PutRequest &
+        Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
+        Pick<DeleteRequest, 'force'>
+    >
+  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A
+  // `claim` has its own signature, and `force` is not the user's right.
   const {
     quorum: _quorum,
     expiresAt: _end,
@@ -237,6 +242,7 @@ function signedPart(request: ClientRequest): string {
     ownCopy: _ownCopy,
     ownedBy: _ownedBy,
     claim: _claim,
+    force: _force,
     instance,
     ...others
   } = rest

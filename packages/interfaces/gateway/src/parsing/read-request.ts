@@ -77,7 +77,11 @@ export function readAfter(call: Call): number {
 export function readDelete(call: Call): DeleteOptions {
   const query = readQuery(call)
   if (call.body !== undefined) throw invalid('a DELETE has no body')
+  const force = readFlag(query, 'force')
+  if (force) call.requireRight('operate')
   return {
+    ...(force && { force }),
+    ...claimOptions(call, query),
     ...demandOptions(call, query),
     ...callerOptions(call, query),
     ...requestIdOptions(call),

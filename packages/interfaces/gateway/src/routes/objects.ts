@@ -11,7 +11,9 @@ import {
   showDot,
   VALUE_BYTES,
   WAIT_MS,
-  withoutFailureMessages
+  withoutFailureMessages,
+  withoutSends,
+  withoutTimerNames
 } from '@halley/model'
 import type { GetResult, HalleyNode, Inspection, ObjectStore, WriteResult } from 'halley'
 import { directlyTo, type SendDirectly, toGetResult, toWriteResult } from 'halley/internal'
@@ -251,7 +253,7 @@ const GET: RouteDescription = {
 }
 
 const INSPECT: RouteDescription = {
-  does: 'Shows the versions of an object and the nodes that hold them, but never its state or its code.',
+  does: 'Shows the versions of an object and the nodes that hold them, but never its state or its code. The sends of its outbox, and with an `onGet` the names of its timers and the messages of failures, need the scope `operate` or the owner’s proof.',
   right: 'read',
   query: OWNED_QUERY,
   headers: OWNER_PROOF,
@@ -280,7 +282,8 @@ const INSPECT: RouteDescription = {
 
 const LOGS: RouteDescription = {
   does: 'Shows what the handlers of an object logged at this node. Other nodes are not asked.',
-  right: 'read',
+  // The lines and the messages of failures may show what the handlers keep from readers.
+  right: 'operate',
   query: { after: 'only lines with a larger `seq`. Default: 0, all lines that are kept' },
   statuses: { 200: 'always, even if there are no lines or no object' },
   answer: {
@@ -303,19 +306,28 @@ const SOURCE: RouteDescription = {
 }
 
 const DELETE: RouteDescription = {
-  does: 'Deletes an object; its `onDelete` may refuse.',
+  does: 'Deletes an object. If it has code, its `onDelete` decides. Without one, only its creator may delete it.',
   right: 'write',
-  query: { payload: PAYLOAD, ...CONDITIONS, ...OWNED_BY_QUERY, ...ACTING_QUERY },
+  query: {
+    payload: PAYLOAD,
+    force:
+      '`true`: delete the object whoever created it, and without running `onDelete`. Needs the scope `operate`, and on an open network a node that may import the object',
+    ...CONDITIONS,
+    ...OWNED_BY_QUERY,
+    ...OWNED_QUERY,
+    ...ACTING_QUERY
+  },
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
     'Halley-Pin': `${PIN}; not for ordered objects`,
-    ...CALLER_HEADERS
+    ...CALLER_HEADERS,
+    ...OWNER_PROOF
   },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: WRITTEN,
-  errors: [...WRITE_ERRORS, 'OWNER_MISMATCH', 'CONFLICT', 'JSON_INVALID'],
+  errors: [...WRITE_ERRORS, 'OWNER_MISMATCH', 'NOT_OWNER', 'CONFLICT', 'JSON_INVALID'],
   example: '-X DELETE http://127.0.0.1:7070/v1/objects/colour'
 }
 
@@ -411,18 +423,19 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   return { status: 200, headers: versionHeaders(inspection), body: inspectBody(inspection) }
 }
 
-/** The message of a failure may quote a state that `onGet` hides. This node may see it, but not each of its clients. */
+/** Failures, timers and sends may show a state that `onGet` hides. This node may see them, but not each of its clients. */
 function withoutSecrets(inspection: Inspection): Inspection {
   const hidden = inspection.versions
     .filter(({ handlers }) => handlers.includes('onGet'))
     .map(({ codeHash }) => codeHash)
   const versions = inspection.versions.map((version) =>
     hidden.includes(version.upgradeFailure?.codeHash ?? version.codeHash)
-      ? withoutFailureMessages(version)
+      ? withoutFailureMessages(withoutTimerNames(version))
       : version
   )
   const stuck = hidden.length > 0 ? inspection.stuck?.map(({ message: _, ...rest }) => rest) : undefined
-  return { ...inspection, versions, ...(stuck && { stuck }) }
+  const outbox = inspection.outbox && withoutSends(inspection.outbox)
+  return { ...inspection, versions, ...(stuck && { stuck }), ...(outbox && { outbox }) }
 }
 
 function logs(store: ObjectStore, call: Call, node: string): Answer {

@@ -116,7 +116,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
   /**
    * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
-   * created. In a cluster with a secret, any node may deploy. Otherwise only the node that put the code may, unless onUpdate accepts.
+   * created. Only the object's creator may deploy: its owner's key, else the node that put it, and in a cluster with a secret any node.
    */
   deploy(key: string, options: DeployOptions): Promise<WriteResult>
   /**
@@ -140,7 +140,7 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
     key: string,
     options?: WatchOptions<Sent<P>>
   ): AsyncGenerator<Change<T>, void, void>
-  /** Deletes an object; its onDelete may veto. `found: false` if there was no object. */
+  /** Deletes an object. If it has code, its onDelete decides, and without one only its creator may. `found: false` if there was no object. */
   delete<_P = Value>(
     key: string,
     options?: DeleteOptions

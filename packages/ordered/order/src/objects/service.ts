@@ -14,7 +14,7 @@
 //      term (term.ts) ends before the commit, the client's node asks the next leader.
 //   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The store's view does not show those changes yet. So
 //      `store.seal` appends that entry before any other kind of query, any tick and any heartbeat.
-import type { ClientResponse, Failure, Millis, NodeId } from '@halley/model'
+import { type ClientResponse, type Failure, type Millis, type NodeId, withoutSends } from '@halley/model'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
@@ -300,7 +300,8 @@ export class Service {
   #withOutbox({ key }: EventRequest, response: ClientResponse | undefined): ClientResponse | undefined {
     if (!response?.ok || response.op !== 'inspect') return response
     const outbox = this.outbox.pending.summaryOf(key)
-    return outbox === undefined ? response : { ...response, outbox }
+    if (outbox === undefined) return response
+    return { ...response, outbox: response.hidesSends ? withoutSends(outbox) : outbox }
   }
 
   // ── background work ──

@@ -210,6 +210,8 @@ function showStorage({ objectBytes, ownerBytes, allowed }: BudgetUsage['storage'
 }
 
 function showOutbox({ size, waiting, failed }: OutboxSummary): string[] {
+  if (waiting.length + failed.length === 0)
+    return [`outbox: ${grouped(size)} waiting; only the creator and operators see the sends`]
   const more = size > waiting.length ? `, of which these are the first ${waiting.length}` : ''
   return [
     `outbox: ${grouped(size)} waiting${more}`,

@@ -2,7 +2,7 @@
 //
 //   halley put KEY         stores a value, the code of an object, or both. It supersedes only the versions that its context names
 //   halley set KEY VALUE   stores a value, replacing whatever the key held before. It needs no context
-//   halley delete KEY      deletes an object, unless its onDelete handler refuses
+//   halley delete KEY      deletes an object, if its onDelete handler permits that, or else for its creator
 
 import {
   aligned,
@@ -276,7 +276,8 @@ function readValue(command: Command, typed: string, { text, jsonValue }: SetComm
   return parseOr(() => (jsonValue ? exactJson(typed, 'it') : (typedValue(typed) ?? '')), refuse)
 }
 
-interface DeleteCommand extends ObjectOptions {
+interface DeleteCommand extends OwnedOptions {
+  readonly force?: boolean
   readonly ownedBy?: string
   readonly pin?: string
   readonly payload?: OptionValue
@@ -287,7 +288,9 @@ interface DeleteCommand extends ObjectOptions {
 export function addDelete(program: Command, terminal: Terminal): void {
   const command = program
     .command('delete')
-    .description('Delete an object. Its onDelete handler can refuse the request.')
+    .description(
+      'Delete an object. If it has code, its onDelete handler decides. Without one, only its creator may delete it.'
+    )
     .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
     .option(
@@ -306,10 +309,17 @@ export function addDelete(program: Command, terminal: Terminal): void {
       tokenArgument
     )
     .withOwnedBy('delete')
+    .option('--owned', 'delete the object as its owner, with the key in --owner-key')
+    .withOwnerKey()
+    .option('--force', 'delete it whoever created it, and without running onDelete; needs the scope operate')
     .withOrdered()
     .withSignIn()
     .withNode()
-    .examples('halley delete greeting', `halley delete safe --payload '"sesame"'`)
+    .examples(
+      'halley delete greeting',
+      `halley delete safe --payload '"sesame"'`,
+      'halley delete names --owned'
+    )
     .action(async (key: string, options: DeleteCommand) => {
       const { json, payload, context: seen, pin, ifMatch } = options
       checkContext(command, key, seen)
@@ -317,9 +327,15 @@ export function addDelete(program: Command, terminal: Terminal): void {
       const path = withQuery('', {
         payload: jsonParameter(payload?.value),
         ifMatch,
-        ownedBy: options.ownedBy
+        ownedBy: options.ownedBy,
+        force: options.force
       })
-      const { body, context } = await askObject(options, key, { method: 'DELETE', path, context: seen, pin })
+      implyOwned(command)
+      const { body, context } = await askAsOwner(
+        options,
+        { action: 'delete', key },
+        { method: 'DELETE', path, context: seen, pin }
+      )
       if (json) return terminal.out(JSON.stringify({ ...body, context }))
       const rows = [
         versionRow(body.revision, body.versions as string[]),

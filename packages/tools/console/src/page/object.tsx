@@ -20,7 +20,7 @@ import {
 } from './api.ts'
 import type { Instance } from './class.tsx'
 import { Connections } from './connections.tsx'
-import { Button, Form, Input, RequestButton, Submit } from './controls.tsx'
+import { Button, Check, Form, Input, RequestButton, Submit } from './controls.tsx'
 import { type Difference, differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { goTo, linkTo, linkToClass, useLoaded, useRequest } from './hooks.ts'
@@ -192,7 +192,7 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
       {isActive && <Timers timers={latest.timers ?? []} />}
       {inspection.outbox !== undefined && <Outbox outbox={inspection.outbox} />}
       {isActive && <Budgets spent={inspection.spent} />}
-      {isActive && <Log name={name} />}
+      {isActive && may(access, 'operate') && <Log name={name} />}
     </>
   )
 }
@@ -301,9 +301,11 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
   const [isPutting, setPutting] = useState(false)
   if (!may(access, 'write')) return null
   const { versions, context, isActive } = shown
-  const remove = async () => {
+  const remove = async (form: FormData) => {
     const headers = context === undefined ? {} : { 'halley-context': context }
-    await ask('DELETE', asUser(objectPath(name)), { headers })
+    await ask('DELETE', form.has('force') ? `${objectPath(name)}?force=true` : asUser(objectPath(name)), {
+      headers
+    })
     goTo(linkTo('objects'))
   }
   return (
@@ -316,6 +318,9 @@ function Actions({ name, shown, access, reload, isInstance }: ShownPart & { read
           <KeyName name={name} /> will be deleted from all nodes
           {isActive ? ', if its onDelete allows that or, without one, this node is its creator' : ''}.
         </p>
+        {isActive && may(access, 'operate') && (
+          <Check name="force">Force: delete it whoever created it, and do not run onDelete</Check>
+        )}
       </RequestButton>
       {isPutting && (
         <PutDialog
