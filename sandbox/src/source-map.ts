@@ -1,6 +1,6 @@
 // Translates positions in an object's bundled code into positions in its author's files, by the inline source map in the code's last line.
 //
-// The map is untrusted, like the code. It is read only when an event fails, logs a stack or makes an error in a workflow, and one that is malformed is ignored.
+// The map is untrusted, like the code. One that is malformed is ignored.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { LRUCache } from 'lru-cache'
 
@@ -68,6 +68,11 @@ export class SourceMap {
   origin(line: number, column: number): Origin | undefined {
     const found = this.#find(line, column)
     return found?.file.startsWith(PACKAGES) ? undefined : found
+  }
+
+  /** The author's file or the package that a place comes from; undefined for generated code. */
+  fileAt(line: number, column: number): string | undefined {
+    return this.#find(line, column)?.file
   }
 
   /** The first place in the author's files that a stack mentions. A workflow's stacks are already translated (machine/turns.ts). */

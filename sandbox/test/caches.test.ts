@@ -80,6 +80,21 @@ const replyOf = (outcome: StoredOutcome) =>
     size: number
   }
 
+test('a default value that one event has changed and stored is as it was loaded in the next', async () => {
+  const code = `const NONE = []
+    export default { onGet({ payload: [, item] }) {
+      comet.cached('it', () => 1)
+      if (item === null) return { items: NONE }
+      this.items = NONE
+      this.items.push(item)
+    } }`
+  const object = objectNamed('defaults')
+  await object.call('', null, true, code)
+  await object.call('', 'tea', true, code)
+  assert.deepEqual(object.items(), ['tea'])
+  assert.deepEqual(replyOf(await object.call('', null, true, code)).items, [])
+})
+
 test('a cache holds what was committed, and is loaded once, whatever fails or is discarded in between', async () => {
   const prng = createPrng('caches')
   const objects = ['a', 'b', 'c'].map(objectNamed)

@@ -38,28 +38,6 @@ test('by its name, the object has the stored state and nothing else', async () =
   }
 })
 
-test('an update that changes only the initial data is refused', async () => {
-  for (const source of [
-    'const items = []; export default { items, onUpdate (item) { items.push(item) } }',
-    'const state = { items: [] }; export default { ...state, onUpdate (item) { state.items.push(item) } }',
-    'const cart = Object.freeze({ items: [], onUpdate (item) { cart.items.push(item) } }); export default cart'
-  ])
-    assert.match(
-      String(await updated(source)),
-      /^VALUE_INVALID: onUpdate changed the module's initial data/,
-      source
-    )
-})
-
-test('module variables still serve as defaults and as scratch space', async () => {
-  const reset =
-    'const NONE = []; export default { items: NONE, onUpdate (item) { this.items = NONE; this.items.push(item) } }'
-  assert.deepEqual(await updated(reset), { items: ['tea'] })
-  const scratch =
-    'const seen = new Set(); let n = 0; export default { items: [], onUpdate (item) { seen.add(item); n++ } }'
-  assert.deepEqual(await updated(scratch), { items: ['milk'] })
-})
-
 test('a locale or options that would be ignored throw', async () => {
   for (const call of [
     '(1234.5).toLocaleString("de-DE")',

@@ -234,7 +234,7 @@ test('what is not a value is refused, with its path', async () => {
 
 test('instances of classes cross as their own data, as in JSON', async () => {
   const body =
-    'this.p = new (class Point { x = 1; #y = 2; get z () { return 3 } }); return [this.p, Object.create({ a: 1 }, {})]'
+    'this.p = new (class Point { x = 1; get z () { return 3 } }); return [this.p, Object.create({ a: 1 }, {})]'
   const outcome = await get(sandbox, body)
   assert.ok(outcome.ok)
   assert.deepEqual([outcome.state, outcome.reply], [{ p: { x: 1 } }, [{ x: 1 }, {}]])

@@ -23,7 +23,7 @@ export const BOOTSTRAP = {
   answer: 8,
   /** (state) → [state], ready to be serialised */
   wrap: 9,
-  /** (default export) → nothing; from now on that object itself is `this`, unless it is frozen or sealed */
+  /** (default export) → that object, which is `this` from now on; nothing if it is frozen or sealed */
   bind: 10,
   /** () → nothing; makes the functions named toLocale… refuse locales that they would ignore */
   guardFormats: 11,

@@ -10,6 +10,7 @@ import type { Journal } from './journal.ts'
 import type { Spent } from './meter.ts'
 import { type EventRequest, InvocationFailure } from './outcome.ts'
 import type { Program } from './program.ts'
+import type { Suspects } from './variables.ts'
 
 /** An invocation whose handler has started. */
 export interface Running {
@@ -30,6 +31,8 @@ export interface Running {
   readonly asked: number
   /** Whether the handler read the clock before it was last suspended. */
   readonly hasReadClock?: boolean
+  /** The variables that the handler may have changed before it was last suspended. */
+  readonly suspects: Suspects
   readonly journal: Journal
 }
 

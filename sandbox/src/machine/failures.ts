@@ -15,8 +15,8 @@ export function chainLost(): { ok: false; error: InvocationError; usage: Usage }
   return { ok: false, error: { code: 'CHAIN_LOST', message }, usage: NO_USAGE }
 }
 
-export function changeLost(handler: string): InvocationError {
-  const message = `${handler} changed the module's initial data through a variable, which is not stored: change \`this\` instead`
+export function changeLost(variable: string): InvocationError {
+  const message = `the code changed \`${variable}\`, but static fields and the variables of a module are not stored; keep the value in a field of \`this\`, or a cache in comet.cached(), or change a copy`
   return { code: 'VALUE_INVALID', message }
 }
 

@@ -42,7 +42,25 @@ export const ENTRY = { isDeleted: -4, next: 4, key: 16, value: 24 } as const
 /** The offset of the pointer to the table of atoms, in the runtime. */
 export const ATOMS = 56
 
-export const CLASS = { object: 1, array: 2, date: 10, buffer: 19, uint8Array: 23, map: 35, set: 36 } as const
+export const CLASS = {
+  object: 1,
+  array: 2,
+  date: 10,
+  /** A built-in function. */
+  native: 12,
+  /** The functions that are written in JavaScript: ordinary ones, generators, and the async forms of both. */
+  functions: [13, 16, 54, 58] as readonly number[],
+  bound: 14,
+  buffer: 19,
+  /** The typed arrays and DataView lie in this range. */
+  firstView: 21,
+  lastView: 33,
+  uint8Array: 23,
+  map: 35,
+  set: 36,
+  generator: 48,
+  proxy: 50
+} as const
 
 /** An object flag: the elements are contiguous. */
 export const DENSE = 0x800
@@ -61,6 +79,10 @@ export const DELETED = 0
 
 /** The property flags that mark an accessor or a reference. */
 const NOT_A_VALUE = 0x30
+const ACCESSOR = 0x10
+
+/** Names in messages are cut at this length. */
+const LABEL_CHARACTERS = 64
 
 /** The hash and the type of the atom of a `#private` name. */
 const PRIVATE = 0xffffffff
@@ -68,7 +90,9 @@ const PRIVATE = 0xffffffff
 export interface Property {
   /** Undefined for a symbol or a private name. */
   readonly name: string | undefined
+  /** Whether it is a private field, or the brand by which private methods know their instances. */
   readonly isPrivate: boolean
+  readonly isPrivateField: boolean
   /** Whether the serialiser writes it. */
   readonly isData: boolean
   /** The address of its value, or 0 for an accessor. */
@@ -170,12 +194,51 @@ export class Heap {
       const name = this.nameOf(atom)
       properties.push({
         name,
-        isPrivate: name === undefined && this.word(this.#textOf(atom) + TEXT.hash) === PRIVATE,
+        isPrivate: this.#isPrivate(atom),
+        isPrivateField: this.#isPrivateField(atom),
         isData: name !== undefined && (flags & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags,
         value: (flags & NOT_A_VALUE) === 0 ? this.word(object + OBJECT.properties) + 8 * slot : 0
       })
     }
     return properties
+  }
+
+  /** Whether a property is a field: an enumerable value with a name, or a private one. */
+  isField(atom: number, flags: number): boolean {
+    const isEnumerable = (flags & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
+    return this.isNamed(atom) ? isEnumerable : this.#isPrivateField(atom)
+  }
+
+  /** The objects that may be methods: those in the object's own properties, and its getters. */
+  methodsOf(object: number): { at: number; isConstructor: boolean }[] {
+    const methods = []
+    for (let slot = 0; slot < this.countProperties(object); slot++) {
+      const value = this.word(object + OBJECT.properties) + 8 * slot
+      const kind = this.flagsAt(object, slot) & NOT_A_VALUE
+      const at = kind === ACCESSOR ? this.word(value) : this.objectAt(kind === 0 ? value : 0)
+      if (at !== 0) methods.push({ at, isConstructor: this.#isKey(object, slot, 'constructor') })
+    }
+    return methods
+  }
+
+  /** The name of a function or a class, for messages. Empty if it has none. */
+  nameOfFunction(object: number): string {
+    for (let slot = 0; slot < this.countProperties(object); slot++) {
+      if (!this.#isKey(object, slot, 'name') || (this.flagsAt(object, slot) & NOT_A_VALUE) !== 0) continue
+      const value = this.word(object + OBJECT.properties) + 8 * slot
+      if (this.word(value + 4) === TYPE.text) return this.#label(this.word(value))
+    }
+    return ''
+  }
+
+  /** The text of any atom, for messages. */
+  labelOf(atom: number): string {
+    return atom >= INTEGER_ATOM ? String(atom - INTEGER_ATOM) : this.#label(this.#textOf(atom))
+  }
+
+  /** The address of an atom's string, or 0 for an integer. */
+  stringOfAtom(atom: number): number {
+    return atom >= INTEGER_ATOM ? 0 : this.#textOf(atom)
   }
 
   word(at: number): number {
@@ -198,6 +261,19 @@ export class Heap {
     return this.word(this.word(this.#runtime + ATOMS) + 4 * atom)
   }
 
+  #isKey(object: number, slot: number, name: string): boolean {
+    const atom = this.atomAt(object, slot)
+    return atom !== DELETED && this.isNamed(atom) && this.labelOf(atom) === name
+  }
+
+  #isPrivate(atom: number): boolean {
+    return atom < INTEGER_ATOM && this.word(this.#textOf(atom) + TEXT.hash) === PRIVATE
+  }
+
+  #isPrivateField(atom: number): boolean {
+    return this.#isPrivate(atom) && this.#text(this.#textOf(atom), 1) === '#'
+  }
+
   #isName(atom: number): boolean {
     return this.word(this.#textOf(atom) + TEXT.hash) >>> 30 === NAME
   }
@@ -213,9 +289,13 @@ export class Heap {
     return this.#isName(atom) ? this.#text(this.#textOf(atom)) : undefined
   }
 
-  #text(text: number): string {
+  #label(text: number): string {
+    return this.#text(text, LABEL_CHARACTERS).toWellFormed()
+  }
+
+  #text(text: number, maxLength = 0x7fffffff): string {
     const head = this.word(text + TEXT.length)
-    const [start, length] = [text + TEXT.units, head & 0x7fffffff]
+    const [start, length] = [text + TEXT.units, Math.min(head & 0x7fffffff, maxLength)]
     return head >>> 31 === 1
       ? this.#bytes.toString('utf16le', start, start + 2 * length)
       : this.#bytes.toString('latin1', start, start + length)

@@ -27,6 +27,9 @@ const FREE_COPIES = 128
 /** The size limit of an event's actions (../reply.ts), at two bytes for each character. */
 const ACTION_BYTES = 2_000_000
 
+/** The names of the copies that go to callers (../guest/bootstrap/replies.js). */
+const REPLIES = /^the (?:reply$|data of comet\.reply)/
+
 export class Journal {
   /** Warnings about likely mistakes of the handler. They follow its log lines if it succeeds. */
   readonly warnings: string[] = []
@@ -70,7 +73,8 @@ export class Journal {
     if (used > allowed) throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
     const found = (bytes && outline(bytes)) ?? refuse(interpreter, meter, operands, bytes, [name])
     refuseOversize(found, [name], limits, interpreter.instance)
-    const checked = checkedBytes(interpreter, operands, found.bytes, [{ name, isStored: false }], strictness)
+    const item = { name, isStored: false, isReply: REPLIES.test(name) }
+    const checked = checkedBytes(interpreter, operands, found.bytes, [item], strictness)
     if (typeof checked === 'string') throw new InvocationFailure(invalidValue(checked))
     return copies.push(checked) - 1
   }

@@ -3,13 +3,15 @@
 // In the table, "in a class" means in the code of a strict Halley class, and "copied" means returned or sent.
 //
 //   the instance                                  in an object   in a class, copied   in a class, stored
-//   has only private fields                       loses          loses                loses
+//   has private fields                            fails          fails                fails
 //   has a toJSON, or only accessors                              loses                loses
-//   has some private fields, or methods                                               loses
+//   has methods                                                                       loses
 //
-// A loss is a warning, because programs rely on the conversion. It fails the event only in a workflow, and
-// for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. The walk reads the heap directly, so
-// it runs none of the object's code.
+// A reply may leave out private fields if it has public ones, since it is not stored. The other losses keep all data, so they are warnings. They fail
+// the event only in a workflow, and for the kinds in NEVER_CONVERTED and subclasses of Date, Map and Set. A workflow's replay must meet the same
+// errors as its first run, so the first row does not apply to it: what it copies may have private fields beside public ones.
+//
+// The walk reads the heap directly, so it runs none of the object's code.
 import { stepToItem, VALUE_DEPTH } from '../values/value.ts'
 import { isPair, URL_STEPS } from '../web/operations.ts'
 import { serialiseCollections } from './collections.ts'
@@ -32,7 +34,11 @@ export interface Item {
   readonly name: string
   /** Whether a later event gets it back. */
   readonly isStored: boolean
+  /** Whether it goes to the caller. */
+  readonly isReply?: boolean
 }
+
+export const STATE: readonly Item[] = [{ name: 'the state', isStored: true }]
 
 /**
  * Checks serialised items for losses. Returns the bytes with each URL as text, or an error message that names the first instance that fails the event. A
@@ -52,16 +58,17 @@ export function checkedBytes(
   const { heap, instance } = interpreter
   let walk: Walk | undefined
   for (let index = 0; index < items.length; index++) {
-    const { name, isStored } = items[index]!
+    const item = items[index]!
+    const { name } = item
     const object = heap.objectAt(heap.part(heap.objectAt(array), index))
     if (object === 0 || isFlat(interpreter, object, strictness)) continue
     walk ??= new Walk(interpreter, strictness)
-    let loss = walk.lossOf(object, isStored, 0)
+    let loss = walk.lossOf(object, item, 0)
     if (loss?.isFatal === false) {
       strictness.warnings.push(`${describe(name, loss)}; use a plain object instead`)
       // The walk has stopped at the warning, and a fatal loss or a URL may follow. A new walk passes over all warnings, and so reaches these.
       walk = new Walk(interpreter, strictness, walk.urls)
-      loss = walk.lossOf(object, isStored, 0)
+      loss = walk.lossOf(object, item, 0)
     }
     if (loss !== undefined) return describe(name, loss)
   }
@@ -86,6 +93,8 @@ interface Loss {
   readonly why: string
   readonly isFatal: boolean
 }
+
+const PRIVATE_ADVICE = 'use a plain object with its data, and build the instance from that where you need it'
 
 const URL_KINDS = /^an instance of URL(?:SearchParams)?$/
 /** The sandbox's own classes that have nothing public to store. */
@@ -122,7 +131,7 @@ class Walk {
     this.#mayWarn = strictness.warnings.length === 0
   }
 
-  lossOf(object: number, isStored: boolean, depth: number): Loss | undefined {
+  lossOf(object: number, item: Item, depth: number): Loss | undefined {
     const heap = this.#heap
     const kind = heap.classOf(object)
     const isCollection = kind === CLASS.map || kind === CLASS.set
@@ -135,23 +144,23 @@ class Walk {
       this.#shared.add(object)
     }
     const isOrdinary = object === this.#self || this.#ordinary.includes(heap.prototypeOf(object))
-    const own = isOrdinary ? undefined : this.#ownLoss(object, isStored, isCollection || kind === CLASS.date)
+    const own = isOrdinary ? undefined : this.#ownLoss(object, item, isCollection || kind === CLASS.date)
     if (own !== undefined) return own
-    if (isCollection) return this.#lossInItems(object, isStored, depth)
+    if (isCollection) return this.#lossInItems(object, item, depth)
     const count = kind === CLASS.date ? 0 : heap.countParts(object)
     for (let index = 0; index < count; index++) {
       const part = heap.objectAt(heap.part(object, index))
-      const loss = part === 0 ? undefined : this.lossOf(part, isStored, depth + 1)
+      const loss = part === 0 ? undefined : this.lossOf(part, item, depth + 1)
       if (loss !== undefined) return { ...loss, path: heap.stepTo(object, index) + loss.path }
     }
     return undefined
   }
 
-  #lossInItems(collection: number, isStored: boolean, depth: number): Loss | undefined {
+  #lossInItems(collection: number, item: Item, depth: number): Loss | undefined {
     const heap = this.#heap
     for (const [index, at] of heap.itemsOf(collection).entries()) {
-      const item = heap.objectAt(at)
-      const loss = item === 0 ? undefined : this.lossOf(item, isStored, depth + 1)
+      const part = heap.objectAt(at)
+      const loss = part === 0 ? undefined : this.lossOf(part, item, depth + 1)
       if (loss !== undefined)
         return { ...loss, path: stepToItem(heap.classOf(collection) === CLASS.map, index) + loss.path }
     }
@@ -159,7 +168,7 @@ class Walk {
   }
 
   /** What the instance itself would lose, apart from its parts. @param isSubclass whether it extends Date, Map or Set */
-  #ownLoss(object: number, isStored: boolean, isSubclass: boolean): Loss | undefined {
+  #ownLoss(object: number, { isStored, isReply }: Item, isSubclass: boolean): Loss | undefined {
     const isAnyLossFatal = this.#strictness.isRun || isSubclass
     const kind = this.#kindOf(this.#heap.prototypeOf(object))
     if (!isAnyLossFatal && URL_KINDS.test(kind) && this.#recordUrl(object)) {
@@ -167,14 +176,20 @@ class Walk {
       return isStored && this.#mayWarn ? { path: '', why, isFatal: false } : undefined
     }
     const hasBuiltInName = NEVER_CONVERTED.test(kind)
-    // Reading the properties costs steps, so it is skipped if no loss could be reported.
-    if (!isAnyLossFatal && !hasBuiltInName && !this.#mayWarn) return undefined
     const own = this.#propertiesOf(object)
     const hasData = this.#heap.classOf(object) !== CLASS.object || own.some(({ isData }) => isData)
-    const lost = this.#lostOf(object, own, hasData, isStored)
     // An instance with data is of the author's own class, which only has the name of a built-in one.
     const isFatal = isAnyLossFatal || (hasBuiltInName && !hasData)
-    if (lost === undefined || !(isFatal || this.#mayWarn)) return undefined
+    const needsPrivates = !hasData || !(isReply || this.#strictness.isRun)
+    if (!isFatal && needsPrivates && own.some(({ isPrivateField }) => isPrivateField))
+      return {
+        path: '',
+        why: `is ${kind}, which would lose its private fields; ${PRIVATE_ADVICE}`,
+        isFatal: true
+      }
+    if (!(isFatal || this.#mayWarn)) return undefined
+    const lost = this.#lostOf(object, own, hasData, isStored)
+    if (lost === undefined) return undefined
     return { path: '', why: `is ${kind}, which ${isFatal ? 'would lose' : 'loses'} ${lost}`, isFatal }
   }
 

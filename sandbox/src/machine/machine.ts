@@ -23,7 +23,7 @@ import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
+import { chainLost, changeLost, invalidValue, pending, unreadable, valueFailure } from './failures.ts'
 import { endOfMessage, joinMessages, messageAt, NO_BYTES, splitMessages } from './frame.ts'
 import { RunningHost } from './handler-host.ts'
 import { CREATING_EVENTS, EVENTS, handlerName, interpretResult, PURE_EVENTS } from './handlers.ts'
@@ -42,11 +42,12 @@ import {
   type MachineRequest
 } from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
-import { changedInitial, type Program } from './program.ts'
+import type { Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { type Part, partOf, requests, results } from './results.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
+import { firstDiscarded, NO_SUSPECTS } from './variables.ts'
 
 /** The result of an attempt: a trial run in the caller's own thread, within low limits (../pool/attempts.ts). */
 export interface Attempted {
@@ -224,6 +225,7 @@ export class Machine {
       words: ready.words,
       outstanding: NONE,
       asked: 0,
+      suspects: NO_SUSPECTS,
       journal: new Journal()
     }
     this.#arm(running, meter)
@@ -285,16 +287,32 @@ export class Machine {
       asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request.seed)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
     const part = results(interpreter, meter, verdict, running, untouched)
+    const isAsLoaded = this.#checkVariables(running, verdict.state)
     part.repeatable = repeatable
     part.hasReadClock = hasReadClock
     part.rows = rows?.last
     if (part.stateChanged && request.isStored) this.#states.replaced()
-    if (request.cache) this.#keepHeap(running.program, request.cache)
+    // A heap with a changed default value is dropped, because later events must find that value as it was loaded.
+    if (request.cache && !isAsLoaded) this.#cache = {}
+    else if (request.cache) this.#keepHeap(running.program, request.cache)
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
-    // A change of the initial data fails only an event that has no other effect: a handler may legitimately modify that data to build its state.
-    else if (WRITING.has(type) && part.decision === 'keep' && changedInitial(interpreter, running.program))
-      throw new InvocationFailure(changeLost(handlerName(type)))
     return part
+  }
+
+  /** Returns whether the author's variables are unchanged. @throws InvocationFailure if a change to them would be discarded */
+  #checkVariables({ program: { variables }, self, suspects: earlier }: Running, state: Pointer): boolean {
+    if (variables === undefined) return true
+    const suspects = variables.suspects(earlier)
+    if (suspects.size === 0) return true
+    // A closer look may take longer than an attempt is allowed to.
+    if (this.#instance.host.attempted) throw new AttemptEnded()
+    const changes = variables.changes(suspects)
+    if (changes.length === 0) return true
+    const { heap, bootstrap, undefinedValue } = this.#interpreter
+    const local = heap.part(heap.objectAt(call(this.#interpreter, bootstrap.collect, [undefinedValue])), 0)
+    const discarded = firstDiscarded(heap, changes, [self, state, local])
+    if (discarded !== undefined) throw new InvocationFailure(changeLost(discarded.name))
+    return false
   }
 
   #keepHeap(program: Program, request: CacheRequest): void {
@@ -357,6 +375,7 @@ export class Machine {
         words: undefined,
         outstanding,
         asked,
+        suspects: program.variables?.suspects(running.suspects) ?? NO_SUSPECTS,
         hasReadClock: running.hasReadClock || this.#instance.host.clockRead
       },
       image: this.#images.capture(program.image),
@@ -383,9 +402,6 @@ export class Machine {
 
 const UNAWAITED = 'did not await a promise, which was rejected with'
 
-/** Events that exist to change the object. */
-const WRITING: ReadonlySet<string> = new Set(['update', 'timer'])
-
 /** Errors that do not depend on the invocation's limits. */
 const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([
   'HANDLER_THREW',
@@ -400,8 +416,11 @@ function isEvent(request: MachineRequest): request is EventRequest {
 
 const NONE: ReadonlySet<number> = new Set()
 
-/** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data is too large */
-function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
+/** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data cannot be stored */
+function overlay(program: Program, message: Uint8Array, { type, limits }: MachineRequest): Uint8Array {
+  // The put or the deploy fails. An upgrade does not, because its code has been accepted already.
+  if (program.lossInData !== undefined && type !== 'upgrade')
+    throw new InvocationFailure(invalidValue(program.lossInData))
   const reader = new ValueReader(message)
   const state = { ...program.data, ...(reader.next('the state') as Record<string, Value> | undefined) }
   // A stored state may be above the limit. The caller's side checks the exact size.

@@ -25,9 +25,11 @@ import {
   serialise,
   thrownBy
 } from './interpreter.ts'
+import { checkedBytes, STATE } from './losses.ts'
 import { type InvocationError, InvocationFailure, type Used } from './outcome.ts'
 import { examine } from './problems.ts'
 import { describe, position, settle, stackAtTrap } from './running.ts'
+import { Variables } from './variables.ts'
 
 export interface Program {
   /** Unique among the programs of one machine. */
@@ -36,8 +38,12 @@ export interface Program {
   readonly sourceBytes: number
   /** The default export's own data properties. */
   readonly data: PlainObject
-  /** The initial data in the heap and serialised. Set if a module variable may still refer to a part of it. */
-  readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
+  /** Why that data cannot be stored, if an instance in it would lose its private fields. */
+  readonly lossInData: string | undefined
+  /** The author's static fields and module variables. A workflow may change them, because its replay changes them again. */
+  readonly variables: Variables | undefined
+  /** The memory that the program takes in a cache. */
+  readonly bytes: number
   /** Whether the program is a class that has asked for the stricter rules of losses.ts and rejections.ts. */
   readonly isStrict: boolean
   /** Only the events of a class fail on an unhandled rejection. Stored objects without one may rely on ignoring it. */
@@ -112,10 +118,12 @@ function loadWith(
   instance.host.clock = undefined
   let adopted: Pointer
   let head: Uint8Array
+  let checked: Uint8Array | string
   try {
     arm(instance, budget)
     adopted = evaluateAndAdopt(interpreter, code, globals)
     head = serialiseHead(interpreter, adopted)
+    checked = checkedHead(interpreter, adopted, head)
   } catch (stopped) {
     const error = explain(instance, stopped, 'loading the module', budget, floor)
     const used = spent(floor, instance, budget)
@@ -124,11 +132,18 @@ function loadWith(
   }
   const used = { ...spent(floor, instance, budget), stack: stackUsed(interpreter, images) }
   disarm(instance)
-  const described = describeProgram(interpreter, images, adopted, head, code)
+  const described = describeProgram(
+    interpreter,
+    images,
+    adopted,
+    typeof checked === 'string' ? head : checked,
+    code
+  )
   const isRun = isWorkflow(code)
   return {
     number: nextNumber++,
     ...described,
+    lossInData: typeof checked === 'string' ? checked : undefined,
     isRun,
     code: isRun ? code : undefined,
     hasStandardStreams,
@@ -165,16 +180,6 @@ const COMPARES_IN_LOCALE = /localeCompare(?!\((?:[^(),]|\([^()]*\))*\))/
 
 /** Matches a module whose default export is a literal, which no variable refers to. */
 const EXPORTS_A_LITERAL = /^export\s+default\s*\{/m
-
-/** Larger initial data is not checked for changes after an event. */
-const WATCHED_BYTES = 4_096
-
-/** Whether a handler has changed the module's initial data. The state is a copy of that data, so such a change is not stored. */
-export function changedInitial(interpreter: Interpreter, { initial }: Program): boolean {
-  if (initial === undefined) return false
-  const bytes = serialise(interpreter, initial.at)
-  return bytes === undefined || Buffer.compare(bytes, initial.bytes) !== 0
-}
 
 function spent(floor: number, { meters }: Instance, { instructions, steps }: Budget): Used {
   return {
@@ -255,6 +260,13 @@ function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   throw invalid(problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message)
 }
 
+/** The head with its URLs as text, or why its data cannot be stored (losses.ts). */
+function checkedHead(interpreter: Interpreter, adopted: Pointer, bytes: Uint8Array): Uint8Array | string {
+  const { heap, undefinedValue } = interpreter
+  const strictness = { isStrict: false, isRun: false, self: undefinedValue, warnings: [] }
+  return checkedBytes(interpreter, heap.part(heap.objectAt(adopted), 0), bytes, STATE, strictness)
+}
+
 function describeProgram(
   interpreter: Interpreter,
   images: Images,
@@ -269,16 +281,16 @@ function describeProgram(
   const exported = native.getIndex(context, adopted, 1)
   // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying, and so does a Proxy,
   // whose traps would run the object's code.
-  if (!EXPORTS_A_LITERAL.test(code) && heap.classOf(heap.objectAt(exported)) === CLASS.object)
-    call(interpreter, bootstrap.bind, [exported])
-  const isWatched =
-    head.length <= WATCHED_BYTES &&
-    Object.values(data).some((part) => typeof part === 'object' && part !== null)
-  const initial = isWatched
-    ? { at: native.getIndex(context, adopted, 0), bytes: new Uint8Array(head) }
-    : undefined
+  const object = heap.objectAt(exported)
+  const isBound =
+    !EXPORTS_A_LITERAL.test(code) &&
+    heap.classOf(object) === CLASS.object &&
+    heap.objectAt(call(interpreter, bootstrap.bind, [exported])) !== 0
+  const variables = isWorkflow(code) ? undefined : new Variables(interpreter, code, isBound ? object : 0)
   const [isStrict, isClass] = [ask(interpreter, 'isStrict'), ask(interpreter, 'isClass')]
-  return { image: images.capture(images.base), initial, isStrict, isClass, data, handlers, methods }
+  const image = images.capture(images.base)
+  const bytes = image.bytes + (variables?.bytes ?? 0)
+  return { image, variables, bytes, isStrict, isClass, data, handlers, methods }
 }
 
 /** If `adopt` has refused the default export, the head has only one item: the reason. */

@@ -60,10 +60,10 @@ export class Programs {
 
   #keep(hash: string, program: Program): void {
     this.#programs.set(hash, program)
-    this.bytes += program.image.bytes
+    this.bytes += program.bytes
     while (this.bytes > this.#max && this.#programs.size > 1) {
       const [, oldest] = this.#programs.shift()!
-      this.bytes -= oldest.image.bytes
+      this.bytes -= oldest.bytes
       this.#evicted(oldest)
     }
   }

@@ -18,7 +18,7 @@ import { invalidValue, NO_USAGE, valueFailure } from './failures.ts'
 import { joinMessages, NO_BYTES } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
-import { checkedBytes, type Item, type Strictness } from './losses.ts'
+import { checkedBytes, type Item, STATE, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
@@ -84,10 +84,9 @@ export function strictnessOf({ program, self, journal }: Running): Strictness {
   return { isStrict: program.isStrict, isRun: program.isRun, self, warnings: journal.warnings }
 }
 
-const STATE = [{ name: 'the state', isStored: true }]
 const REST = [
   { name: 'local', isStored: true },
-  { name: 'the reply', isStored: false }
+  { name: 'the reply', isStored: false, isReply: true }
 ]
 const STATE_NAMES = ['the state']
 /** The fourth item is the data of `comet.answer`, which takes the place of the reply. */

@@ -137,6 +137,7 @@ test('what is no value is refused with its place', async () => {
   const kinds = {
     list: 'an instance of ListFormat',
     map: 'an instance of WeakMap',
+    secret: 'an instance of Secret, which would lose its private fields',
     keys: 'an iterator',
     nan: 'NaN'
   }
@@ -150,14 +151,10 @@ test('an instance of a class becomes a plain object, and the log says once what 
   assert.deepEqual(await call('h', 'give', 'money'), { it: { cents: 1 } })
   assert.deepEqual(warnings('h'), [])
   for (const id of ['h', 'h', 'i']) await call(id, 'keep', 'money')
-  await call('h', 'row', 'secret')
   assert.deepEqual(await call('h', 'give', 'url'), { it: 'http://a/' })
-  await call('h', 'post', 'secret')
   assert.deepEqual((await stateOf('h')).items, [{ x: 1 }, { cents: 1 }, { cents: 1 }])
   assert.deepEqual(warnings('h'), [
-    'halley warning: the state.items[1] is an instance of Money, which loses its methods and all else that it inherits',
-    'halley warning: the row.it is an instance of Secret, which loses its private fields',
-    'halley warning: the webhook out: options.body is an instance of Secret, which loses its private fields'
+    'halley warning: the state.items[1] is an instance of Money, which loses its methods and all else that it inherits'
   ])
   assert.deepEqual(warnings('i'), [])
   await network.advance('10m')

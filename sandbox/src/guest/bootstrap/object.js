@@ -100,6 +100,7 @@ export const bind = (object) => {
     if (typeof names[index] === 'string') delete object[names[index]]
   // Without a prototype it has no setters, so none of the object's code runs when it gets the state.
   bound = setPrototypeOf(object, null)
+  return bound
 }
 
 /** The progress of a class's migrations (MIGRATIONS_FIELD in the model). It is enumerable only while the state is serialised. */
