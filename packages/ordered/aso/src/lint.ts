@@ -1,7 +1,7 @@
 // A linter for the code of objects: finds code that runs, but does not do what it seems to.
 //
-// The checks are static, so they cover all handlers, including untried ones. They miss what only a run can show, such as a module variable
-// that a helper changes through its parameter. So they only warn, and never refuse code.
+// The checks are static, so they cover all handlers, including untried ones. They miss what only a run can show, so they
+// only warn, and never refuse code.
 //
 // Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask about one function or class is worked out once.
 import type { Node } from '@babel/types'
@@ -12,7 +12,6 @@ import { mergeFindings } from './lint-merges.ts'
 import { Calls } from './syntax/calls.ts'
 import { nameOf, Scopes } from './syntax/scopes.ts'
 import {
-  childrenOf,
   descendantsOf,
   isFunction,
   isMember,
@@ -58,11 +57,8 @@ export function warningsOf(
 ): Warning[] {
   const module = new ObjectModule(code)
   const checks = [
-    forgottenChanges,
+    changedGlobals,
     arrowsWithThis,
-    doubledByUpgrade,
-    nullFromDelete,
-    privateFields,
     selfForThis,
     selfAsParameter,
     unknownMembers,
@@ -159,13 +155,6 @@ class ObjectModule {
     return next === undefined || depth === 16 ? node : this.resolve(next, depth + 1)
   }
 
-  /** What declares the members of a value: the class that a `new` expression makes an instance of, or an object literal. */
-  shapeOf(value: Node): Node | undefined {
-    const made = value.type === 'NewExpression' ? this.resolve(value.callee) : undefined
-    if (made?.type === 'ClassDeclaration' || made?.type === 'ClassExpression') return made.body
-    return value.type === 'ObjectExpression' ? value : undefined
-  }
-
   /** Whether the variable is the default export, which is the same object as `this`. */
   isObject(variable: Node): boolean {
     return this.#object.type === 'ObjectExpression' && this.resolve(variable) === this.#object
@@ -243,68 +232,15 @@ function misnamed(module: ObjectModule, handlers: readonly string[]): Finding[] 
   )
 }
 
-/** Changes that handlers make to variables of the module, or of a function that ran while the module was loaded. */
-function forgottenChanges(module: ObjectModule): Finding[] {
-  const { scopes } = module
-  const running = runByHandlers(module)
-  const changedByMethod = changesByMethods(module)
-  // `comet.rows` and its parts are stored. A bundler may have renamed `comet`.
-  const isRows = memoized((value) => /\.rows$|\.within\b/.test(module.text(value)))
-  return module.nodes.flatMap((node) => {
-    const changed = module.changedBy(node) ?? changedByMethod(node)
-    if (changed?.type !== 'Identifier' || !running.has(scopes.above(node, isFunction))) return []
-    if (module.isObject(changed) || isRows(module.initialiserOf(changed) ?? changed)) return []
-    const isGlobal = scopes.declarationsOf(changed).length === 0
-    const isLost = isGlobal ? changed.name === 'globalThis' : !running.has(module.functionOfVariable(changed))
-    const message = `a handler changes ${changed.name}, which is forgotten when the event ends: keep what has to last in \`this\` or in \`local\``
-    return isLost ? { message, at: node } : []
+/** The sandbox refuses changes to the author's variables, but cannot tell whose a global is. */
+function changedGlobals(module: ObjectModule): Finding[] {
+  const at = module.nodes.find((node) => {
+    const changed = module.changedBy(node)
+    return changed && module.isGlobal(changed, 'globalThis') && module.methodAround(node)
   })
-}
-
-/** The functions that can run in an event: those that the default export leads to, unless they are called while the module loads. */
-function runByHandlers(module: ObjectModule): ReadonlySet<Node | undefined> {
-  const running = new Set<Node>()
-  // A node is visited once in each of the four ways, because each way leads to different functions.
-  const visitedBy = new Map<string, Set<Node>>()
-  // `isLoading`: the node is evaluated while the module loads. `isCalled`: it is the callee or an argument of a call.
-  const open = [{ node: module.exported, isLoading: true, isCalled: false }]
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    const { node, isCalled } = next
-    const isLoading = next.isLoading && (isCalled || !isFunction(node))
-    const way = `${isLoading ? 'loading' : 'running'}, ${isCalled ? 'called' : 'named'}`
-    const visited = visitedBy.get(way) ?? new Set()
-    if (visited.has(node)) continue
-    visitedBy.set(way, visited.add(node))
-    if (!isLoading && isFunction(node)) running.add(node)
-    const initialiser = module.initialiserOf(node)
-    if (initialiser !== undefined)
-      open.push({ node: initialiser, isLoading: true, isCalled: isLoading && isCalled })
-    // A function that is passed to another one while the module loads is assumed to be called at once, as by `map`.
-    for (const child of childrenOf(node))
-      if (!isNameIn(node, child)) open.push({ node: child, isLoading, isCalled: 'callee' in node })
-  }
-  return running
-}
-
-/** Whether the child only names a property or a declaration, and reads no variable. */
-function isNameIn(parent: Node, child: Node): boolean {
-  if ('computed' in parent && parent.computed) return false
-  return ['id', 'key', 'property'].some((field) => Reflect.get(parent, field) === child)
-}
-
-/** Returns a function that gives `store` for `store.keep(x)`, if that is an object or an instance of this module whose method changes `this`. */
-function changesByMethods(module: ObjectModule): (node: Node) => Node | undefined {
-  // The loop also visits the nodes that it adds, and so collects all that contain such a change.
-  const changing = new Set(module.nodes.filter((node) => module.changedBy(node)?.type === 'ThisExpression'))
-  for (const node of changing) changing.add(module.scopes.parentOf(node) ?? node)
-  const methodsOf = memoized((shape) => membersOf(childrenOf(shape)))
-  return (node) => {
-    const call = methodCall(node)
-    if (call?.object.type !== 'Identifier') return undefined
-    const shape = module.shapeOf(module.resolve(call.object))
-    const method = shape && methodsOf(shape).get(call.method)
-    return method && changing.has(method) ? call.object : undefined
-  }
+  const message =
+    'a handler changes globalThis, which is forgotten when the event ends: keep what has to last in `this` or in `local`'
+  return at === undefined ? [] : [{ message, at }]
 }
 
 function arrowsWithThis(module: ObjectModule): Finding[] {
@@ -372,43 +308,6 @@ function nodesRunByGet(module: ObjectModule): Node[] {
       nodes.push(node)
     }
   return nodes
-}
-
-/** Finds an onDelete that returns `null`. That refuses in the other handlers, but lets a delete through. */
-function nullFromDelete(module: ObjectModule): Finding[] {
-  const member = module.members.get('onDelete')
-  if (member === undefined) return []
-  const handler = module.resolve(member)
-  // The nodes whose children are returned. Parents come first, so a conditional expression is added before its branches are looked at.
-  const returning = new Set<Node | undefined>([handler])
-  const at = descendantsOf(handler).find((node) => {
-    const isReturned = returning.has(module.scopes.parentOf(node))
-    const isReturn = node.type === 'ReturnStatement' && module.scopes.above(node, isFunction) === handler
-    if (isReturn || (isReturned && node.type === 'ConditionalExpression')) returning.add(node)
-    return isReturned && node.type === 'NullLiteral'
-  })
-  const message = 'onDelete returns null, which deletes the object: return false to refuse'
-  return at === undefined ? [] : [{ message, at }]
-}
-
-/** Instances with private fields that go into the state, which keeps only public data. */
-function privateFields(module: ObjectModule): Finding[] {
-  const data = [...module.members.values()].map((member) => module.resolve(member))
-  const hasPrivates = memoized((shape) =>
-    childrenOf(shape).some(({ type }) => type === 'ClassPrivateProperty')
-  )
-  const reported = new Set<Node>()
-  const assigned = module.nodes
-    .filter((node) => module.isState(module.changedBy(node)))
-    .flatMap((change) => ('right' in change ? change.right : (methodCall(change)?.operands ?? [])))
-  return [...data, ...assigned].flatMap((node) => {
-    const value = module.resolve(node)
-    const shape = module.shapeOf(value)
-    if (value.type !== 'NewExpression' || !shape || !hasPrivates(shape) || reported.has(value)) return []
-    reported.add(value)
-    const message = `an instance of ${module.text(value.callee)} is stored as a plain object, without its private fields and its methods`
-    return { message, at: node }
-  })
 }
 
 function localeArguments({ nodes }: ObjectModule): Finding[] {

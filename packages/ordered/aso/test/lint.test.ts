@@ -10,43 +10,13 @@ import { warningsOf } from '../src/lint.ts'
 const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
 
 const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
-  [
-    /^a handler changes kept, which is forgotten/,
-    'let kept = 0; export default { onUpdate() { kept++ } }',
-    'let kept; export default { onUpdate: (value) => { kept = value } }',
-    'const kept = new Map(); export default { onUpdate({ name }) { kept.set(name, 1) } }',
-    'const kept = []; export default { kept, onUpdate(item) { kept.push(item) } }',
-    'const kept = { n: 0 }; export default { ...kept, onTimer() { kept.n += 1 } }',
-    'const kept = { a: {} }; export default { onUpdate() { const { a } = kept; delete a.b } }',
-    'const kept = {}; function note(it) { Object.assign(kept, it) } export default { onUpdate(it) { note(it) } }',
-    'let kept = 0; function onUpdate() { ++kept } const it = { onUpdate }; export { it as default }',
-    'const next = (() => { let kept = 0; return () => kept++ })(); export default { onGet: () => next() }',
-    'function make() { let kept = 0; return { onUpdate() { kept++ } } } export default make()',
-    'class Store { #n = 0; bump() { this.#n++ } } const kept = new Store(); export default { onUpdate() { kept.bump() } }',
-    'const kept = Object.freeze({ items: [], onUpdate(it) { kept.items.push(it) } }), other = 1; export default { ...kept, other }'
-  ],
-  [
-    /^onGet changes the object without looking at caller\.watching/,
-    'export default { n: 0, onGet() { return this.n++ } }',
-    'export default { onGet() { const { secret } = this; delete this.secret; return secret } }',
-    'export default { onGet() { const { jobs } = this; return jobs.shift() } }',
-    'export default { onGet() { return this.take() }, take() { return this.jobs.pop() } }',
-    'export default { onGet() { /* watching */ comet.deleteSelf(); return this.secret } }',
-    'const queue = { jobs: [], onGet: () => queue.jobs.pop() }; export default queue'
-  ],
+  [/^a handler changes globalThis, which is forgotten/, 'export default { onUpdate() { globalThis.n++ } }'],
   [
     /is not a handler, and never runs by itself: the handler is called (onGet|selectReplicas)$/,
     'export default { onget() {} }',
     'export default { OnGet: () => 1 }',
     'export default { on_get() {} }',
     'export default { selectReplica() {} }'
-  ],
-  [
-    /^onDelete returns null, which deletes the object/,
-    'export default { onDelete({ user }) { if (user !== this.owner) return null } }',
-    'export default { onDelete({ user }) { return user === this.owner ? this : null } }',
-    'export default { onDelete: () => null }',
-    'function refuse() { return null } export default { onUpdate: refuse, onDelete: refuse }'
   ],
   [
     /^`self` is not the object/,
@@ -67,11 +37,6 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
   [/^onUpdat is not a handler/, 'export default { onUpdat() {} }'],
   [/^onUpdate is an arrow function/, 'export default { onUpdate: (it) => { this.it = it } }'],
   [
-    /^an instance of Secret is stored as a plain object/,
-    'class Secret { #text } export default { secret: new Secret() }',
-    'class Secret { #text } export default { onUpdate() { const it = new Secret(); this.all.push(it) } }'
-  ],
-  [
     /gets a locale or options/,
     "export default { onGet() { return this.price.toLocaleString('de-DE') } }",
     "export default { onGet: () => ['a', 'B'].sort((a, b) => a.localeCompare(b, 'en')) }"
@@ -90,16 +55,7 @@ test('each mistake gives one warning', () => {
 
 test('correct code gives none', () => {
   for (const code of [
-    'const cart = { items: [], onUpdate: (it) => { cart.items.push(it) } }; export default cart',
-    "const jobs = comet.rows.within('job/'), all = comet.rows; export default { onUpdate(id) { jobs.delete(id); all.delete(id) } }",
-    'let n = 0; export default { onUpdate() { let n = 0; n++; [1].forEach(() => n++) } }',
-    'const table = []; for (let i = 0; i < 9; i++) table.push(i); export default { onGet: () => table }',
-    'function build() { const all = []; [1].forEach((i) => all.push(i)); return all } const all = build(); export default { onGet: () => all }',
-    'function sum(all) { let n = 0; for (const i of all) n += i; return n } const three = sum([1, 2]); export default { onGet: () => sum([three]) }',
-    'export default { onGet({ watching }) { if (!watching) this.n++ } }',
-    'export default { onGet() { local.n = 1; return [...this.items].sort() }, onUpdate() { this.n++ } }',
-    'export default { onGet() { let { n } = this; n++; return this.items.map((it) => it).reverse() } }',
-    'export default { onDelete({ user = null }) { return [user].map(() => null)[0] !== null } }',
+    'globalThis.n = 0; export default { onGet: () => globalThis.n }',
     'export default { onGet(caller) { return this.size(this) }, size(self) { return self.n } }',
     'export default { onGet() { const self = this; return self.n } }',
     'const root = Object(self); export default { onGet() { const { crypto } = self; return [this.self, typeof self, self.crypto, self.URL] } }',
@@ -138,7 +94,9 @@ test('a counter of gets gathers siblings, unless something merges or ends them',
 })
 
 test('a warning names its place, and handlers that only loading shows are checked, too', () => {
-  const [misnamed, forgotten] = warningsOf('let n\r\nexport default {\r\n  onPut() { n = 1 }\r\n}', ['onGte'])
+  const [misnamed, forgotten] = warningsOf('\r\nexport default {\r\n  onPut() { globalThis.n = 1 }\r\n}', [
+    'onGte'
+  ])
   assert.match(misnamed?.message ?? '', /^onGte is not a handler/)
   assert.deepEqual([forgotten?.line, forgotten?.column], [3, 13])
 })
@@ -170,20 +128,12 @@ test('broken code does not throw', async () => {
 const repeat = (n: number, text: (at: number) => string) =>
   Array.from({ length: n }, (_, at) => text(at)).join('')
 const WIDE: Record<string, (n: number) => string> = {
-  'calls of a long method': (n) =>
-    `const s = { m() { ${'a;'.repeat(n)} } }; export default { onPut() { ${'s.m();'.repeat(n)} } }`,
-  'calls of an object with many methods': (n) =>
-    `const s = { ${repeat(n, (at) => `m${at}() {},`)} }; export default { onPut() { ${'s.m1();'.repeat(n)} } }`,
   'changes of an object with many members': (n) =>
     `export default { ${repeat(n, (at) => `m${at}: 1,`)} onPut() { ${'this.a++;'.repeat(n)} } }`,
   'members that are one arrow function': (n) =>
     `const f = () => { ${'a;'.repeat(n)} }; export default { ${repeat(n, (at) => `m${at}: f,`)} }`,
   'methods of onGet that are one function': (n) =>
     `function f() { ${'a;'.repeat(n)} } export default { ${repeat(n, (at) => `m${at}: f,`)} onGet() { ${repeat(n, (at) => `this.m${at}();`)} } }`,
-  'deletions in one block': (n) =>
-    `export default { onGet() { ${'comet.deleteSelf(); return;'.repeat(n)} } }`,
-  'instances of a large class': (n) =>
-    `class A { ${repeat(n, (at) => `m${at}() {}`)} } export default { onPut() { ${'this.a = new A;'.repeat(n)} } }`,
   'calls of a long method by onMerge': (n) =>
     `export default { m(${repeat(n, (at) => `p${at} = 1,`)}) { ${'a;'.repeat(n)} }, onMerge() { ${'this.m();'.repeat(n)} } }`,
   'spreads of a large object': (n) =>
@@ -207,7 +157,7 @@ test('the work is linear in the size of the code', (t) => {
     Object.assign(Map.prototype, { get: counted(get), has: counted(has) })
     Object.assign(Object, { values: counted(values) })
     try {
-      warningsOf(code, [])
+      warningsOf(code, [], { withSiblings: true })
     } finally {
       Object.assign(Map.prototype, { get, has })
       Object.assign(Object, { values })
@@ -223,9 +173,9 @@ test('the work is linear in the size of the code', (t) => {
 
 test('of code that is nested too deeply, only the names are checked, and a warning says so', () => {
   const nested = (blocks: number) =>
-    messages(`let n; export default { onget() { ${'{'.repeat(blocks)} n++ ${'}'.repeat(blocks)} } }`).join(
-      '\n'
-    )
-  assert.match(nested(61), /^onget is not a handler.*\na handler changes n/)
+    messages(
+      `export default { onget() { ${'{'.repeat(blocks)} globalThis.n++ ${'}'.repeat(blocks)} } }`
+    ).join('\n')
+  assert.match(nested(61), /^onget is not a handler.*\na handler changes globalThis/)
   assert.match(nested(62), /^blocks and functions are nested more than 64 deep.*\nonget is not a handler.*$/)
 })
