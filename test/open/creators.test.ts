@@ -108,7 +108,13 @@ for (const ordered of [true, false]) {
         await open(stranger, stranger.id)
         await assert.rejects(objects.delete(key), { ...REFUSED, message: /give it an onDelete/ })
         await assert.rejects(objects.delete(key, { ownerKey: createOperatorKey().privateKey }), REFUSED)
+        await assert.rejects(objects.delete(key, { force: true }), REFUSED)
         await assert.rejects(objects.deploy(key, { code: SHOW_STATE }), REFUSED)
+        for (const update of [false, true]) {
+          await assert.rejects(objects.put(key, { value: {}, update }), { name: 'HalleyError' })
+          for (const target of [key, 'wallet/free'])
+            await assert.rejects(objects.put(target, { code: SHOW_STATE, update }), { name: 'HalleyError' })
+        }
         await assert.rejects(objects.deploy(key, { code: SHOW_STATE, dryRun: true }), REFUSED)
         await assert.rejects(objects.get(key), { message: /is not public/ })
         assert.equal(await exists(author, stranger.id), true)
@@ -207,13 +213,16 @@ test('releases without a key belong to the node that made the first', async (t) 
   assert.equal((await author.releases.rollback()).release.number, 1)
 })
 
-test('an operator removes a class whose creator is gone', async () => {
+test('an operator removes an instance or a class whose creator is gone', async () => {
   await using nodes = await start({ open: true, allowExport: ['n2'] })
   const { network, third: operator, visitor } = nodes
   await visitor.classes.deploy('wallet', { code: first })
   await visitor.classes.deploy('owned', { code: first, ownerKey: createOperatorKey().privateKey })
   await open(visitor)
   visitor.crash({ forGood: true })
+  await assert.rejects(operator.ordered.delete('wallet/ann'), REFUSED)
+  await operator.ordered.delete('wallet/ann', { force: true })
+  assert.equal(await exists(operator), false)
   for (const name of ['wallet', 'owned']) {
     await assert.rejects(operator.classes.remove(name), REFUSED)
     await operator.classes.remove(name, { force: true })

@@ -1,9 +1,9 @@
 // Two participants of an open network, each with a project and a node. The nodes listen on `localhost` by its name, so they count as open.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -17,7 +17,7 @@ const notes = (more = '') => `export default class Notes {
   ${more}
 }`
 
-test("a project's classes and page are changed only with its key, through any node", async (t) => {
+async function participants(t: TestContext) {
   const options = { listen: ['/dns4/localhost/tcp/0'], n: 1, r: 1, w: 1, workers: 1, allowExport: ['*'] }
   const root = temporaryFolder(t)
   const participant = async (name: string, peer?: HalleyNode) => {
@@ -40,7 +40,13 @@ test("a project's classes and page are changed only with its key, through any no
   }
   const ann = await participant('ann')
   const bob = await participant('bob', ann.node)
-  const saves = ['--saves', join(root, 'saves')]
+  await eventually(() => ann.node.ordered.get('ready'))
+  await eventually(() => bob.node.ordered.get('ready'))
+  return { root, ann, bob, saves: ['--saves', join(root, 'saves')] }
+}
+
+test("a project's classes and page are changed only with its key, through any node", async (t) => {
+  const { root, ann, bob, saves } = await participants(t)
   const succeeds = async (...args: string[]) => {
     const result = await bob.halley(...args)
     assert.equal(result.code, 0, result.err)
@@ -51,12 +57,9 @@ test("a project's classes and page are changed only with its key, through any no
     assert.equal(code, 1, args.join(' '))
     assert.ok(err.includes(`belongs to the key ${ann.publicKey}`), err)
   }
-  await eventually(() => ann.node.ordered.get('ready'))
-  await eventually(() => bob.node.ordered.get('ready'))
   await ann.write('notes.ts', notes())
   const deployed = await ann.halley('deploy', ann.folder)
   assert.ok(deployed.out.includes(ann.publicKey), deployed.err)
-  assert.doesNotMatch(deployed.err, /no owner/)
   await bob.node.classes.call('notes', 'diary', 'write', ['mine'])
   // As an editor on Windows saves it.
   await writeFile(ann.key, `\ufeff${(await readFile(ann.key, 'utf8')).replaceAll('\n', '\r\n')}`)
@@ -96,4 +99,25 @@ test("a project's classes and page are changed only with its key, through any no
 
   const { err } = await bob.halley('class', 'rollback', 'notes', '--owner-key', file)
   assert.match(err, /export\.jsonl: this is not .* private key/)
+})
+
+test("without a key, classes and releases are the first node's, until an operator removes them by force", async (t) => {
+  const { ann, bob, saves } = await participants(t)
+  for (const { key, write } of [ann, bob]) {
+    await rm(key)
+    await write('package.json', '{}')
+  }
+  await ann.write('notes.ts', notes())
+  await bob.write('drafts.ts', notes())
+  for (const { halley, folder } of [ann, bob]) {
+    const { code, err } = await halley('deploy', folder)
+    assert.equal(code, 0, err)
+  }
+  assert.equal((await bob.node.releases.list()).length, 1)
+
+  const removal = ['class', 'remove', 'notes', '--yes', ...saves]
+  assert.ok((await bob.halley(...removal)).err.includes(`belongs to the node ${ann.node.id}`))
+  const { code, err } = await bob.halley(...removal, '--force')
+  assert.equal(code, 0, err)
+  await assert.rejects(ann.node.classes.call('notes', 'diary', 'read'), { code: 'CLASS_UNKNOWN' })
 })

@@ -27,6 +27,7 @@ import {
   stubOf,
   UNSTORED
 } from '@halley/model'
+import { isCreator } from '../creator.ts'
 import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Succeeded } from '../invocation.ts'
@@ -213,6 +214,12 @@ const KEY_OF_A_CLASS: Failure = {
     'the key is that of an instance of a class, which only its methods create and only a deploy of the class gives code. Call a method, or use a key that does not begin with the name of the class and a slash'
 }
 
+const NOT_AN_OPERATOR: Failure = {
+  code: 'NOT_OWNER',
+  message:
+    'only the creator of its class may force the deletion of an instance, or a node that the homes of the key name with --allow-export'
+}
+
 const MAY_NOT_CREATE: Failure = {
   code: 'TOO_MANY_INSTANCES',
   message: 'the call would create an instance, and this client has created too many lately; nothing was done'
@@ -242,16 +249,14 @@ export const NOT_UPGRADED: Failure = {
 }
 
 /** Refuses requests that would bypass a class: a raw get or put cannot run a method, create an instance, or replace an instance's code. */
-export function bypassFailure({
-  request,
-  live,
-  caller,
-  target,
-  stranger,
-  guard
-}: EventFacts): Failure | undefined {
+export function bypassFailure(facts: EventFacts): Failure | undefined {
+  const { request, live, caller, target, stranger, guard } = facts
   const guarded = guard?.(request, live, caller.id, stranger === true)
   if (guarded !== undefined) return guarded
+  // A home may import a single object, and so force its deletion. It may do neither to an instance.
+  if (request.op === 'delete' && request.force && guard !== undefined)
+    if (live.some((version) => isInstance(version) && !isCreator(facts, version, live)))
+      return NOT_AN_OPERATOR
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
   if (request.op === 'put' && request.restored === undefined) {
