@@ -39,6 +39,7 @@ export default class Seats {
     this.#release()
   }
 
+  // The buyers are clients of the creator's nodes, and could otherwise free all seats.
   onDelete() {
     return false
   }

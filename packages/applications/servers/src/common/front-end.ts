@@ -1,6 +1,6 @@
 // Code shared by the example applications' front ends: addresses, instances of classes, and retries for transient errors. http.ts has what
 // their servers share, and serving.ts starts and stops them.
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { retry } from '@halley/clock'
@@ -65,7 +65,7 @@ export class Instances<T> {
     const once = oncePerKey()
     this.#node = node
     this.#name = name
-    this.#deployed = () => once(name, () => retried(() => node.classes.deploy(name, { code })))
+    this.#deployed = () => once(name, () => retried(() => deployOrShare(node, name, code)))
   }
 
   /** A stub for the instance. Calls are retried after transient errors, and take effect once. */
@@ -85,6 +85,27 @@ export class Instances<T> {
   async *watch<Result>(id: string, method: keyof T & string, signal: AbortSignal) {
     await this.#deployed()
     yield* this.#node.classes.watch(this.#name, id, method, [], { signal }) as AsyncGenerator<Watched<Result>>
+  }
+}
+
+/**
+ * On an open network only the node that first deployed a class may deploy it again. The other front ends use
+ * its class if that has their code. Other code may be a stranger's, and calls would give it the users' secrets.
+ */
+async function deployOrShare({ classes }: ClassNode, name: string, code: string): Promise<void> {
+  try {
+    await classes.deploy(name, { code })
+  } catch (error) {
+    const { code: reason, details } = error as HalleyError
+    if (reason !== 'NOT_OWNER') throw error
+    const { versions = [], stable = 0 } = (await classes.list()).find((one) => one.name === name) ?? {}
+    const serving = versions.filter(({ version }) => version >= stable)
+    if (serving.length > 0 && serving.every((one) => one.hash === hash('sha256', code))) return
+    const creator = details.creator ?? details.owner ?? 'an unknown node'
+    throw new Error(
+      `the class ${name} has other code than this program, and belongs to ${creator}. Upgrade that node and use this application there once, or give the cluster a secret`,
+      { cause: error }
+    )
   }
 }
 

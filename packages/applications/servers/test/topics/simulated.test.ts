@@ -1,10 +1,29 @@
 // Topics in a simulated network: each reader gets each message once, whatever happens to nodes and connections.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork } from 'halley-dht/testing'
+import { readObject } from 'halley-dht/object'
+import { createTestNetwork, type TestNetworkOptions } from 'halley-dht/testing'
 import { read, topicsOf } from './readers.ts'
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => `${from + at}`)
+
+test('on an open network, front ends share the class that one of them has deployed', async (t) => {
+  await using network = await createTestNetwork({ nodes: 3, open: true })
+  const all = topicsOf(network)
+  await Promise.all(all.map((topics, at) => topics.publish('news', `${at}`)))
+  assert.deepEqual((await read(t, topicsOf(network)[2]!, 'all')).texts.toSorted(), numbers(0, 3))
+})
+
+test('a class with other code is replaced in a cluster with a secret, and otherwise not called', async () => {
+  const publishOverOtherCode = async (options: TestNetworkOptions) => {
+    await using network = await createTestNetwork({ nodes: 3, ...options })
+    const code = await readObject(new URL('../../src/archive/shared-file.ts', import.meta.url))
+    await network.nodes[0]!.classes.deploy('ntfy-topic', { code })
+    await topicsOf(network)[1]!.publish('news', 'text')
+  }
+  await publishOverOtherCode({ secrets: ['ours'] })
+  await assert.rejects(publishOverOtherCode({ open: true }), /has other code.*belongs to n0/)
+})
 
 test('a reader gets each message once, and returns at another node without a gap', async (t) => {
   await using network = await createTestNetwork()
