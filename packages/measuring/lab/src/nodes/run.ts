@@ -406,7 +406,7 @@ class Run {
     }
     // The first put creates the object, and later ones go to its onUpdate.
     const value = encodeValue(paddingOf(this.#settings, size))
-    return context === undefined ? { op, key, value, code } : { op, key, value, update: true }
+    return this.#users.putsOf(key) === 0 ? { op, key, value, code } : { op, key, value, update: true }
   }
 
   #listen(event: TraceEvent): void {
