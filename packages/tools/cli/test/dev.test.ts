@@ -127,10 +127,10 @@ test('timers run as time passes, and their log is printed', async (t) => {
   assert.match(out, /^\{"n":0\}\n.*tick 1.*\n.*tick 2.*$/)
 })
 
-test('a value that nothing takes in says that the code is gone', async (t) => {
-  const { out, err } = await scripted(t, 'export default { n: 1 }', 'get', 'put plain', 'get', 'reset', 'get')
-  assert.equal(out, '{"n":1}\n"plain"\n"plain"\n{"n":1}')
-  assert.match(err, /no onUpdate handled the value/)
+test('an object without an onUpdate takes no value, and any node may delete it', async (t) => {
+  const { out, err } = await scripted(t, 'export default { n: 1 }', 'put plain', 'get', 'n1 delete', 'get')
+  assert.equal(out, '{"n":1}')
+  assert.match(err, /has no onUpdate.*\(REFUSED\)\n.*there is no object/)
 })
 
 test('the object outlives its coordinator, and starts afresh with reset', async (t) => {

@@ -41,11 +41,6 @@ test('a node starts, answers every command, and stops cleanly on SIGTERM', async
   const gone = await captured('get', 'greeting', ...at)
   assert.equal(gone.code, 1)
   assert.match(gone.err, /NOT_FOUND/)
-  const absent = await captured('get', 'twice', ...at, '--json')
-  const { context } = JSON.parse(absent.out || absent.err).error
-  for (const value of ['1', '2'])
-    await captured('put', 'twice', '--value', value, '--context', context, ...at)
-  assert.match((await captured('get', 'twice', ...at)).out, /^2 concurrent versions/)
   assert.equal((await captured('put', 'nothing', '--value', 'null', ...at)).code, 0)
   assert.equal(JSON.parse((await captured('get', 'nothing', ...at, '--json')).out).value, null)
   const large = join(node.data, 'large.json')
@@ -88,8 +83,10 @@ test('a node continues if its log cannot be written', { skip: full }, async (t) 
 test('concurrent versions are shown with the command that replaces them', async (t) => {
   const node = await started(t)
   const at = ['--node', node.http]
-  await captured('put', "it's", '--value', '1', ...at)
-  await captured('put', "it's", '--value', '{"$bigint": "2"}', ...at)
+  const absent = await captured('get', "it's", '--json', ...at)
+  const ofNothing = JSON.parse(absent.err).error.context
+  for (const value of ['1', '{"$bigint": "2"}'])
+    await captured('put', "it's", '--value', value, '--context', ofNothing, ...at)
   const { code, out } = await captured('get', "it's", ...at)
   assert.equal(code, 0)
   assert.match(out, /^2 concurrent versions/)

@@ -745,7 +745,7 @@ test('the console pages through the rows of an object, and follows them [release
   assert.equal(await row('row/').count(), 5)
   await page.getByLabel('Rows whose keys begin with').fill('<img')
   await page.getByText('No rows match.').waitFor()
-  await page.getByRole('button', { name: 'Put' }).click()
+  await page.getByRole('article').getByRole('button', { name: 'Put' }).click()
   await page.getByLabel('Value, as JSON').fill(JSON.stringify([EVIL]))
   await page.getByRole('dialog').getByRole('button', { name: 'Put' }).click()
   await row('<img src=x').waitFor()

@@ -85,7 +85,7 @@ function invite(nodes: readonly Child[], narrator: Narrator): void {
     `npx halley inspect greeting --node ${other.http}`,
     `npx halley set colour blue --node ${one.http}`,
     `npx halley get colour --node ${other.http}`,
-    `npx halley put tickets --ordered --value null --node ${one.http}`,
+    `npx halley put tickets --ordered --value null --update --node ${one.http}`,
     `npx halley health --node ${one.http}`
   ]
   const listed = nodes.map(({ name, http }) => ({ node: name, http }))
