@@ -59,6 +59,7 @@ export function warningsOf(
   const checks = [
     changedGlobals,
     arrowsWithThis,
+    doubledByUpgrade,
     selfForThis,
     selfAsParameter,
     unknownMembers,
