@@ -63,14 +63,14 @@ describe('get: directly, at a home that is not the coordinator', () => {
     `)
   })
 
-  it('is answered to a watcher even if the handler changes something, which is discarded', () => {
+  it('fails for a watcher if the handler changes something, without a second run', () => {
     scenario(`
       > arrive 1 get watching direct
         read 1
       > reconciled 1 {a1} a1=x!get
         invoke 1 get x, without local
       > finished 1 keep y deleteSelf reply=r
-        respond 1 ok {a1} a1=r
+        respond 1 METHOD_WRITES
     `)
   })
 

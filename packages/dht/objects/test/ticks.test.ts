@@ -175,9 +175,22 @@ describe('a tick of the object', () => {
     assert.deepEqual([content?.kind, content?.timers], ['tombstone', undefined])
   })
 
-  it('drops the timer of an object that has no onTimer', () => {
+  it('keeps the timer of an object that has no onTimer', () => {
     const ran = round(PRIMARY, timed('{a1} a1=x!get', [timer('beat', 900, 300)]))
-    assert.deepEqual([ran.invocations.length, dues(made(ran))], [0, ''])
+    assert.deepEqual([ran.invocations.length, dues(made(ran))], [1, 'beat 1200'])
+  })
+
+  it('removes a stored default timer without a run if the code names setTimer, but runs an author’s `tick`', () => {
+    const after = (source: string, tick: Timer) => {
+      const there = timed('{a1} a1=x!timer', [tick])
+      const siblings = there.siblings.map((one) => ({ ...one, code: { ...one.code!, source } }))
+      const ran = round(PRIMARY, { ...there, siblings })
+      return [ran.invocations.length, dues(made(ran))]
+    }
+    const tick = timer('tick', 900, 300)
+    assert.deepEqual(after('// timer setTimer', { ...tick, given: true }), [0, ''])
+    assert.deepEqual(after('// timer setTimer', tick), [1, 'tick 1200'])
+    assert.deepEqual(after('// timer', { ...tick, given: true }), [1, 'tick 1200'])
   })
 
   it('of several versions runs on the latest that has the timer, and another one stays', () => {
@@ -192,23 +205,32 @@ describe('a tick of the object', () => {
 })
 
 describe('a tick that fails', () => {
-  it('is over where the timer repeats, and counted', () => {
+  it('is retried no later than the next one where the timer repeats, and counted', () => {
     const ran = round(PRIMARY, timed('{a1} a1=x!timer', [timer('beat', 900, 300)]), () => 'HANDLER_THREW')
     assert.equal(dues(made(ran)), 'beat 1200')
     assert.equal(showState(made(ran).content?.state as Uint8Array), 'x')
     assert.deepEqual([ran.counts.ticksFailed, ran.counts.ticks, ran.done], [1, 0, true])
   })
 
-  it('is tried again a few times where it runs once, ever later, and then given up', () => {
+  it('is retried where it runs once, ever later, but at least every five minutes', () => {
     let there = timed('{a1} a1=x!timer', [timer('once', 900)])
     const tries: string[] = []
-    for (let at = 2; at < 7; at++) {
+    for (let at = 2; at < 10; at++) {
       const edit = made(round(PRIMARY, there, () => 'HANDLER_THREW'))
       tries.push(dues(edit))
       const timers = (edit.content?.timers ?? []).map((timer) => ({ ...timer, due: 900 }))
       there = timed(`{a${at}} a${at}=x!timer`, timers)
     }
-    assert.deepEqual(tries, ['once 6000', 'once 11000', 'once 21000', 'once 41000', ''])
+    assert.deepEqual(tries, [
+      'once 6000',
+      'once 11000',
+      'once 21000',
+      'once 41000',
+      'once 81000',
+      'once 161000',
+      'once 301000',
+      'once 301000'
+    ])
   })
 
   it('by no fault of its own is tried again from the beginning', () => {
@@ -257,10 +279,10 @@ describe('a tick of a replica', () => {
     ['set timers', { timers: [{ type: 'set', name: 'a', every: 500, on: 'primary' }] }]
   ]
   for (const [what, did] of forbidden)
-    it(`may not ${what}: it fails, and its tick is over`, () => {
+    it(`may not ${what}: it fails, and its tick is not done`, () => {
       const ran = round(REPLICA, there, () => ({ ...did, local: encodeValue('mine') }))
       assert.equal(ran.commit?.edits.length, 0)
-      assert.ok(unpackTicks([life('0')], ran.commit?.local as Uint8Array).has('pulse'))
+      assert.ok(!unpackTicks([life('0')], ran.commit?.local as Uint8Array).has('pulse'))
       assert.deepEqual(
         Buffer.from((ran.commit as Commit).local?.subarray(-1) ?? []),
         Buffer.from(encodeValue({}))
@@ -278,10 +300,12 @@ describe('timers that handlers set', () => {
     assert.ok(tick !== undefined && tick.due >= 1_600 && tick.due < 1_660, 'spread over a tenth')
   })
 
-  it('of an object whose onPut says something of timers: what it says, whatever words are in the code', () => {
-    const [tick] = made(round({ ...put, code: `${code} comet.setTimer` }, record('{}'))).content?.timers ?? []
-    assert.equal(tick?.name, 'tick')
-    const clear: TimerAction = { type: 'clear', name: 'any' }
+  it('of code that names setTimer, or whose onPut clears the default one: none', () => {
+    assert.equal(
+      made(round({ ...put, code: `${code} comet.setTimer` }, record('{}'))).content?.timers,
+      undefined
+    )
+    const clear: TimerAction = { type: 'clear', name: 'tick' }
     assert.equal(made(round(put, record('{}'), () => ({ timers: [clear] }))).content?.timers, undefined)
   })
 
@@ -297,23 +321,6 @@ describe('timers that handlers set', () => {
     const set: TimerAction = { type: 'set', name: 'mine', at: 3_000, every: 500, on: 'replica' }
     const edit = made(round(put, record('{}'), () => ({ timers: [set] })))
     assert.deepEqual(edit.content?.timers, [{ name: 'mine', due: 3_000, every: 500, on: 'replica' }])
-  })
-
-  it('start afresh with new code', () => {
-    const there = timed('{a1} a1=x!update', [timer('old', 5_000, 300)])
-    const edit = made(round(put, there, ({ event }) => (event === 'update' ? { decision: 'keep' } : {})))
-    assert.match(dues(edit), /^tick \d+$/)
-  })
-
-  it('of new code whose onPut did not run: `tick`, unless the old object had an onTimer and did without it', () => {
-    const handlers = ['onPut', 'onTimer']
-    const replaced = (...timers: readonly Timer[]) => {
-      const there = timed('{a1} a1=x!timer', timers)
-      return dues(made(round(put, there, () => ({ handlers }))))
-    }
-    assert.match(replaced(timer('tick', 5_000, 300)), /^tick \d+$/)
-    assert.equal(replaced(timer('mine', 5_000, 300)), '')
-    assert.match(dues(made(round(put, record('{a1} a1=x'), () => ({ handlers })))), /^tick \d+$/)
   })
 
   it('make a version though the state stays as it was', () => {

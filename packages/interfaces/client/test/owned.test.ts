@@ -284,7 +284,7 @@ test('a writer shares the value until it is revoked, and then no node can bring 
   await assert.rejects(owner.put(key, 'blocked'), /has to revoke that writer/)
   const shared = await settled(key)
 
-  await owner.share(key, {})
+  await owner.share(key, { writers: null })
   await assert.rejects(writer.put(key, 'again', { name: 'x' }), { code: 'NOT_A_WRITER' })
   const { record } = await settled(key)
   const unpermitted = counted(honest, 'ownedUnpermitted')
@@ -399,15 +399,15 @@ test('new rules hide no entry that they have not removed, however many a reader 
   await clientOf(t, bob).put(key, 'by Bob')
   const written = await clientOf(t, eve).add(key, 'by Eve')
   await reader.get(key)
-  await owner.share(key, { ...rules, banned: [(await createUser()).id] })
-  await owner.share(key, rules)
+  await owner.share(key, { banned: [(await createUser()).id] })
+  await owner.share(key, { banned: null })
   withhold(bob)
   await assert.rejects(reader.get(key), { code: 'STEPPED_BACK' })
   withhold(eve)
   assert.deepEqual((await reader.get(key)).missing, [{ author: eve.id, ...written }])
 
   withhold()
-  await owner.share(key, { validator: 'export default { onValidate: () => false }' })
+  await owner.share(key, { writers: null, validator: 'export default { onValidate: () => false }' })
   await settled(key)
   await owner.share(key, rules)
   const { found, entries, missing, rules: shown } = await reader.get(key)
@@ -415,12 +415,12 @@ test('new rules hide no entry that they have not removed, however many a reader 
 })
 
 test('entries stay removed when their authors get their rights back, even if their clocks are ahead', async (t) => {
-  const [open, owner] = [{ writers: [bob.id], validator: GUEST_BOOK }, clientOf(t, ann)]
+  const [open, owner] = [{ writers: [bob.id], validator: GUEST_BOOK, banned: null }, clientOf(t, ann)]
   for (const [user, name, closed] of [
-    [bob, '', { validator: GUEST_BOOK }],
-    [bob, 'note', { ...open, banned: [bob.id] }],
-    [eve, 'note', { ...open, banned: [eve.id] }],
-    [eve, 'note', { writers: [bob.id] }]
+    [bob, '', { writers: null }],
+    [bob, 'note', { banned: [bob.id] }],
+    [eve, 'note', { banned: [eve.id] }],
+    [eve, 'note', { validator: null }]
   ] as const) {
     const key = await newKey()
     await owner.share(key, open)
@@ -471,7 +471,7 @@ test('the owner can revoke a writer whose entry no home has', async (t) => {
   await owner.get(key)
   invented = []
   await assert.rejects(owner.get(key), { code: 'STEPPED_BACK' })
-  await owner.share(key, {})
+  await owner.share(key, { writers: [] })
   assert.equal((await owner.get(key)).found, false)
 })
 
@@ -500,7 +500,7 @@ test('guests have a quota of their own', async (t) => {
   await assert.rejects(guest.add(second, large), { code: 'STORAGE_EXCEEDED' })
   await owner.put(first, large)
   await assert.rejects(owner.put(second, large), { code: 'STORAGE_EXCEEDED' })
-  await owner.share(first, {})
+  await owner.share(first, { validator: null })
   await guest.add(second, large)
 })
 

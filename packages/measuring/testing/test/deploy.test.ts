@@ -49,12 +49,13 @@ describe('a deploy', () => {
       counts: {},
       onUpgrade({ items }, { id }) {
         for (const item of items) this.counts[item] = 1
+        delete this.items
         this.by = id
         comet.answer(items.length)
       }
     }`
     assert.equal((await maker.deploy(KEY, { code })).value, 1)
-    assert.deepEqual((await other.get(KEY)).value, { counts: { tea: 1 }, by: maker.id })
+    assert.deepEqual((await other.get(KEY)).value, { counts: { tea: 1 }, by: maker.id, visits: 3 })
     // The state is of the new form by then, which onUpgrade could not read.
     assert.deepEqual((await maker.deploy(KEY, { code })).versions, [])
   })
@@ -74,7 +75,12 @@ describe('a deploy', () => {
       onUpgrade(previous) { this.all = previous; comet.reply('${'0'.repeat(32)}.n0', 1) }
     }`
     const shown = await maker.deploy(KEY, { code, dryRun: true })
-    assert.deepEqual(shown.value, { waiting: '', all: { items: ['tea'], visits: 3 } })
+    assert.deepEqual(shown.value, {
+      items: ['tea'],
+      visits: 3,
+      waiting: '',
+      all: { items: ['tea'], visits: 3 }
+    })
     assert.deepEqual(shown.versions, [])
     assert.deepEqual((await other.get(KEY)).value, { items: ['tea'], visits: 3 })
     const fresh = await maker.deploy('new', { code: 'export default { a: 1 }', dryRun: true })

@@ -134,13 +134,16 @@ test('a tick at a replica is repeated, too', async () => {
   assert.equal((await world.log()).match(/warmed/g)?.length, 1)
 })
 
-test('an object without a class gives its timer up, and logs that', async () => {
+test('a single object keeps a failing timer too, and runs it as soon as its code is fixed', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const node = network.nodes[0] as TestNode
   await node.put('lot', {
     code: `export default { onPut() { comet.setTimer('close', { after: '1s' }) }, ${THROWS} }`
   })
-  await network.advance('2m')
-  assert.equal((await node.inspect('lot')).versions[0]?.timers, undefined)
-  assert.match(JSON.stringify(await network.logs('lot')), /close.* is given up/)
+  await network.advance('1h')
+  // The backoff reaches five minutes after six failures.
+  assert.equal((await node.inspect('lot')).versions[0]?.timers?.[0]?.failures, 17)
+  await node.deploy('lot', { code: 'export default { onTimer({ name }) { this.ran = name } }' })
+  await network.advance('2s')
+  assert.deepEqual((await node.get('lot')).value, { ran: 'close' })
 })

@@ -18,23 +18,23 @@ const failing = (more = '') => `export default {
 const failureAt = async (node: TestNode, key: string, options?: object) =>
   (await node.inspect(key, options)).versions[0]!.timerFailures?.[0] as TimerFailure
 
-test('any node tells why a timer has failed or was dropped, until it succeeds or the code changes', async () => {
+test('any node tells why a timer has failed, until it succeeds or the code changes', async () => {
   await using network = await createTestNetwork({ open: true, nodes: 3 })
   const [node, other] = network.nodes as Nodes
-  for (const key of ['dropped', 'recovers']) await node.put(key, { code: failing() })
+  for (const key of ['fails', 'recovers']) await node.put(key, { code: failing() })
   await node.put('deaf', { code: `export default { onPut() { comet.setTimer('end', { after: '1s' }) } }` })
   await network.advance('3s')
-  const { at, message, ...failure } = await failureAt(other, 'dropped')
+  const { at, message, ...failure } = await failureAt(other, 'fails')
   assert.deepEqual(failure, { timer: 'end', code: 'HANDLER_THREW', line: 4 })
   assert.match(message!, /secret/)
   assert.ok(at <= network.time && at > network.time - 3_000)
-  await node.put('recovers', { value: { text: '' } })
+  await node.put('recovers', { update: true, value: { text: '' } })
   await network.advance('2m')
   assert.equal(await failureAt(other, 'recovers'), undefined)
-  assert.equal((await failureAt(other, 'dropped')).isDropped, true)
+  assert.equal((await failureAt(other, 'fails')).timer, 'end')
   assert.match((await failureAt(other, 'deaf')).message!, /no onTimer/)
-  await node.deploy('dropped', { code: failing('fixed: true') })
-  assert.equal(await failureAt(other, 'dropped'), undefined)
+  await node.deploy('fails', { code: failing('fixed: true') })
+  assert.equal(await failureAt(other, 'fails'), undefined)
 })
 
 test('the message of an object that hides its state is only for those who may deploy to it', async () => {
@@ -81,8 +81,8 @@ test('any node tells why a timer at each replica has failed, which changes no ve
   assert.deepEqual(failure, { timer: 'pulse', code: 'HANDLER_THREW', line: 4 })
   assert.match(message!, /secret/)
   assert.equal((await other.inspect('once')).versions.length, 1)
-  const { isDropped, message: hidden } = await failureAt(other, 'once')
-  assert.deepEqual([isDropped, hidden], [true, undefined])
+  const { at: retriedAt, message: hidden } = await failureAt(other, 'once')
+  assert.deepEqual([retriedAt > network.time - 5_000, hidden], [true, undefined])
   assert.match((await failureAt(other, 'once', { ownerKey })).message!, /secret/)
   assert.doesNotMatch(JSON.stringify(network.nodes.map((one) => one.logs('once'))), /secret/)
 
@@ -101,7 +101,7 @@ test('the failure at a replica goes neither to new code nor to a new object', as
   }`
   const keys = ['deployed', 'created']
   for (const key of keys) await node.put(key, { code })
-  for (const key of keys) await node.put(key, { value: {} })
+  for (const key of keys) await node.put(key, { update: true, value: {} })
   await network.advance('3s')
   for (const key of keys) assert.equal((await failureAt(node, key)).timer, 'pulse')
   await node.deploy('deployed', { code: 'export default { onTimer() {} }' })
@@ -111,12 +111,14 @@ test('the failure at a replica goes neither to new code nor to a new object', as
   for (const key of keys) assert.equal(await failureAt(node, key), undefined)
 })
 
-test('each timer has its own failure, and of dropped ones the latest are kept', async () => {
+test('each timer has its own failure, and of cleared ones the latest are kept', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes as Nodes
   const code = `export default {
     onPut() { for (const name of 'ab') comet.setTimer(name, { every: '5s', on: 'replica' }) },
     onUpdate({ names, isFixed }) {
+      for (const name of this.names ?? []) if (name !== 'c') comet.clearTimer(name)
+      this.names = names
       this.isFixed = isFixed
       for (const name of names) comet.setTimer(name, { after: '1s' })
     },
@@ -124,17 +126,17 @@ test('each timer has its own failure, and of dropped ones the latest are kept', 
   }`
   const failed = async () => (await node.inspect('k')).versions[0]!.timerFailures!.map(({ timer }) => timer)
   await node.put('k', { code })
-  await node.put('k', { value: { names: ['c'], isFixed: false } })
+  await node.put('k', { update: true, value: { names: ['c'], isFixed: false } })
   await network.advance('10s')
   assert.deepEqual((await failed()).sort(), ['a', 'b', 'c'])
-  await node.put('k', { value: { names: [], isFixed: true } })
+  await node.put('k', { update: true, value: { names: [], isFixed: true } })
   await network.advance('20s')
   assert.deepEqual(await failed(), ['b'])
   const { context } = await node.get('k')
   await network.advance('20s')
   assert.equal((await node.get('k')).context, context)
   for (const names of ['defghijklm', 'nopqrstuvw']) {
-    await node.put('k', { value: { names: [...names], isFixed: true } })
+    await node.put('k', { update: true, value: { names: [...names], isFixed: true } })
     await network.advance('2m')
   }
   const kept = await failed()

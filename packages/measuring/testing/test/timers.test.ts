@@ -100,12 +100,13 @@ describe('test network: timers of the object', () => {
       const code = `export default {
         n: 0,
         onPut () { comet.setTimer('a', { every: '1m' }) },
-        onTimer ({ due }) { this.n++; if (Math.floor(due / 60000) % 2 === 0) throw new Error('even minutes are bad') }
+        onTimer ({ missed }) { this.n += 1 + missed; if (Math.floor(Date.now() / 60000) % 2 === 0) throw new Error('even minutes are bad') }
       }`
       await node.put('moody', { code })
       await network.advance('10m')
       const { n } = (await node.get('moody')).value as { n: number }
-      assert.ok(n === 4 || n === 5, `${n} of 9 or 10`)
+      // Every tick counts once, although half of them have failed at first. The last ones may still be due.
+      assert.ok(n >= 8 && n <= 10, `${n} of 10`)
     }))
 })
 

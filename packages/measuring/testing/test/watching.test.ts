@@ -15,11 +15,11 @@ test('a watcher on the other side of a split sees the last state after it', asyn
     for await (const { value, error } of there.watch('news')) seen.push(error?.code ?? value)
   })()
   await network.until(() => seen.length === 1)
-  await here.put('news', { value: { text: 'b' } })
+  await here.put('news', { value: { text: 'b' }, update: true })
   await network.advance('1s')
   assert.deepEqual(seen, ['a', 'b'])
   network.partition([there])
-  await here.put('news', { value: { text: 'c' } })
+  await here.put('news', { value: { text: 'c' }, update: true })
   await network.advance('30s')
   network.heal()
   await network.until(() => seen.at(-1) === 'c', '1m')
@@ -61,7 +61,7 @@ for (const space of ['always-writable', 'ordered'])
       [1, 0],
       [2, 1]
     ] as const) {
-      await objects.put('k', { value: 1 })
+      await objects.put('k', { value: 1, update: true })
       if (n === 2) leaving.abort()
       await network.advance('1s')
       for (let at = from; at < 30; at++) assert.deepEqual(last[at]?.slice(0, 3), [n, ...views[at % 3]!])
@@ -80,9 +80,33 @@ test("a user's watch outlasts the signature with which it began", async () => {
     for await (const { value, error } of node.as('ann').ordered.watch('k')) seen.push(error?.code ?? value)
   })
   await network.advance('6m')
-  await objects.put('k', { value: {} })
+  await objects.put('k', { value: {}, update: true })
   await network.until(() => seen.length === 4)
   assert.deepEqual(seen, ['ann0', 'ann0', 'ann1', 'ann1'])
   await network.close()
   await Promise.all(watching)
 })
+
+for (const [what, change] of [
+  ['its state', 'this.reads++'],
+  ['local', 'local.reads = 1'],
+  ['a timer', "comet.setTimer('burn', { after: '2s' })"],
+  ['whether it exists', 'comet.deleteSelf()']
+])
+  test(`a watcher gets no value from an onGet that changes ${what}, not even at first`, async () => {
+    await using network = await createTestNetwork({ nodes: 4 })
+    const node = network.nodes[0]!
+    const code = (guard: string) =>
+      `export default { reads: 0, onGet({ watching }) { ${guard} ${change}; return 'secret' } }`
+    for (const store of what === 'local' ? [node] : [node, node.ordered]) {
+      await store.put('note', { code: code('') })
+      await store.put('guarded', { code: code('if (!watching)') })
+      const first = async (key: string) => {
+        for await (const { value, error } of store.watch(key)) return [value, error?.code]
+        return assert.fail('the watch has ended')
+      }
+      assert.deepEqual(await first('note'), [undefined, 'METHOD_WRITES'])
+      assert.deepEqual(await first('guarded'), ['secret', undefined])
+      assert.equal((await store.get('note')).value, 'secret')
+    }
+  })

@@ -12,6 +12,13 @@ const messages = (code: string) => warningsOf(code, []).map(({ message }) => mes
 const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
   [/^a handler changes globalThis, which is forgotten/, 'export default { onUpdate() { globalThis.n++ } }'],
   [
+    /^this\.kept has its old data when onUpgrade begins/,
+    'export default { onUpgrade(previous) { this.kept.push(...previous.kept) } }',
+    'export default { onUpgrade(old) { this.kept += old.kept ?? 0 } }',
+    'export default { onUpgrade({ kept = [] }) { for (const item of kept) this.kept.push({ item }) } }',
+    'export default { onUpgrade(previous) { previous.kept.forEach((item) => this.kept.unshift(item)) } }'
+  ],
+  [
     /is not a handler, and never runs by itself: the handler is called (onGet|selectReplicas)$/,
     'export default { onget() {} }',
     'export default { OnGet: () => 1 }',
@@ -56,6 +63,8 @@ test('each mistake gives one warning', () => {
 test('correct code gives none', () => {
   for (const code of [
     'globalThis.n = 0; export default { onGet: () => globalThis.n }',
+    'export default { onUpgrade(previous) { this.all.push(...previous.some); if (!previous.all) this.all.push(1) } }',
+    'export default { onUpgrade({ all }) { this.all = []; for (const item of all) this.all.push({ item }) } }',
     'export default { onGet(caller) { return this.size(this) }, size(self) { return self.n } }',
     'export default { onGet() { const self = this; return self.n } }',
     'const root = Object(self); export default { onGet() { const { crypto } = self; return [this.self, typeof self, self.crypto, self.URL] } }',
