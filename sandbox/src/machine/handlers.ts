@@ -1,5 +1,7 @@
 // Which handler each event runs, and what the handler's result means. sandbox/README.md has this as a table.
+import type { Running } from './chains.ts'
 import { type Interpreter, type Pointer, same } from './interpreter.ts'
+import { checkNewState } from './new-state.ts'
 import type { Decision, EventType } from './outcome.ts'
 
 /** The handler of each event, and the decision when the object lacks it. */
@@ -38,15 +40,17 @@ export interface HandlerResult {
 }
 
 /**
- * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. `self` is the handler's `this`.
+ * Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply.
+ * @throws InvocationFailure if the new state would lose data
  */
 export function interpretResult(
   interpreter: Interpreter,
   type: EventType,
-  { self }: { readonly self: Pointer },
+  running: Running,
   answer: Pointer
 ): HandlerResult {
   const { undefinedValue: nothing, nullValue, trueValue } = interpreter
+  const { self } = running
   const isUndefined = same(interpreter, answer, nothing)
   const isNull = same(interpreter, answer, nullValue)
   switch (type) {
@@ -66,8 +70,9 @@ export function interpretResult(
         state: self,
         reply: nothing
       }
-    default:
-      if (isNull && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
-      return { decision: 'keep', state: isUndefined ? self : answer, reply: nothing }
   }
+  if (isNull && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
+  const state = isUndefined ? self : answer
+  if (type !== 'merge') checkNewState(interpreter.heap, handlerName(type), running, state)
+  return { decision: 'keep', state, reply: nothing }
 }

@@ -59,7 +59,8 @@ export const CALL_ERRORS = {
       'Every replica must compute the same there. Ask in another handler, and keep the answer in `this`. In `onMerge`, set a timer with `at`.'
   },
   SELECTION_INVALID: {
-    means: '`selectReplicas` returned something other than neighbors that it was given; nothing changes',
+    means:
+      '`selectReplicas` returned something other than neighbors that it was given, or changed more than `local`; nothing changes',
     advice: 'Return an array of them, each as it was given or by its id.'
   },
   SENDER_REFUSED: {

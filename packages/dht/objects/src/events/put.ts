@@ -19,7 +19,7 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
-import type { Outcome, Succeeded } from '../invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { asCreated, creationRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
 import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'
@@ -133,6 +133,18 @@ function plainValue({ value }: PutRequest): EncodedValue {
 const NOTHING_THERE: Failure = {
   code: 'NOT_FOUND',
   message: 'there is no object under this key, and the put is an update: nothing was made'
+}
+
+/** A failure if onPut has asked for a deletion, which a creation would ignore. */
+export function checkCreation({ event }: Invocation, outcome: Outcome): Outcome {
+  const isDeleted = event === 'put' && outcome.ok && outcome.decision === 'keep' && outcome.deleteSelf
+  return isDeleted ? { ok: false, failure: DELETED_AT_CREATION, usage: outcome.usage } : outcome
+}
+
+const DELETED_AT_CREATION: Failure = {
+  code: 'VALUE_INVALID',
+  message:
+    'onPut called comet.deleteSelf(), but the object does not exist yet; return null to refuse the creation'
 }
 
 const TAKES_NO_VALUES: Failure = {

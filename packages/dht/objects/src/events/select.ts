@@ -3,12 +3,13 @@
 //
 //   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
 //
-// The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
+// The handler sees this node's own copy. It must not change the object, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, handles, invoke, localChange, type Step } from '../step.ts'
 import type { SelectRequest } from '../turn-request.ts'
 import { stateParts } from './crdt.ts'
+import { changedBy } from './tick.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 export function selectStep(facts: EventFacts<SelectRequest>): Step {
@@ -25,12 +26,16 @@ export function selectStep(facts: EventFacts<SelectRequest>): Step {
   return { do: 'commit', edits: [], ...localChange(facts), quorum, chosen: [...chosen], answer: contextOnly }
 }
 
-/** A failure if the handler returned anything but neighbors that it was given, each as it was given or by its id. */
+/** A failure if the handler changed the object, or returned anything but neighbors that it was given. */
 export function checkSelection({ event, neighbors = [] }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'select' || !outcome.ok) return outcome
+  const change = changedBy(outcome)
   const fault = faultOf(returned(outcome), neighbors)
-  if (fault === undefined) return outcome
-  const message = `selectReplicas returned ${fault}; at most ${REPLICAS} of the neighbors that it was given are allowed, each as it was given or by its id`
+  if (change === undefined && fault === undefined) return outcome
+  const message =
+    change === undefined
+      ? `selectReplicas returned ${fault}; at most ${REPLICAS} of the neighbors that it was given are allowed, each as it was given or by its id`
+      : `selectReplicas ${change}; it may change only local, so do that in onTimer`
   return { ok: false, failure: { code: 'SELECTION_INVALID', message }, usage: outcome.usage }
 }
 

@@ -251,7 +251,8 @@ export function checkTick({ timer }: Invocation, outcome: Outcome): Outcome {
   return { ok: false, failure: { code: 'STATE_NOT_REPLICAS', message }, usage: outcome.usage }
 }
 
-function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | undefined {
+/** What a handler that may change only `local` has changed besides. */
+export function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | undefined {
   if (stateChanged) return 'changed the state of the object'
   if (deleteSelf) return 'asked for the object to be deleted'
   return timers === undefined ? undefined : 'set or cleared a timer of the object'

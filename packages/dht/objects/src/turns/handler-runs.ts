@@ -22,6 +22,7 @@ import { checkMergedLifetime } from '../events/merged-lifetime.ts'
 import { withProgressKept } from '../events/migrations.ts'
 import { withoutLocal } from '../events/ordered.ts'
 import { checkSends } from '../events/outbox.ts'
+import { checkCreation } from '../events/put.ts'
 import { enforceRestriction, mayCall } from '../events/restricted.ts'
 import { checkSelection } from '../events/select.ts'
 import { checkTick } from '../events/tick.ts'
@@ -217,6 +218,7 @@ function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Out
   let checked = checkTimers(invocation, outcome, turn.options)
   checked = checkTick(invocation, checked)
   checked = checkMergedLifetime(invocation, checked)
+  checked = checkCreation(invocation, checked)
   checked = checkSelection(invocation, checked)
   checked = withProgressKept(invocation, checked)
   const { limits, deployedLimits } = turn.options
