@@ -65,7 +65,7 @@ test('a put changes only the numbers of the quorum that it names', async () => {
     [{ w: 3 }, [3, 2, 3]]
   ] as const) {
     await node.put('k', { value: 1, ...named })
-    const { n, r, w } = (await node.exportOne('k')).objects[0]!.versions[0]!
+    const { n, r, w } = (await node.inspect('k')).quorum
     assert.deepEqual([n, r, w], expected)
   }
 })

@@ -244,8 +244,8 @@ export class QuorumRead {
     if (voting !== undefined && hasSeveralIncarnations(this.record))
       if (own === undefined || (own.n < initial.n && this.#answers.isContested)) own = initial
     if (own === undefined || this.phase !== 'reading') return []
-    const { n, r } = this.#quorum
-    if (own.n === n && own.r === r) return []
+    const { n, r, w } = this.#quorum
+    if (own.n === n && own.r === r && own.w === w) return []
     this.#quorum = own
     const isWider = own.n > n || (this.#plan.narrow !== undefined && (own.n < n || own.r > r))
     return isWider ? this.#targets.switchTo(own) : []
