@@ -58,8 +58,7 @@ export const hidesCopies: Build = effects((effect) => {
 /** Ignores the context of a put, so that the put supersedes nothing. */
 export const ignoresContexts: Build = bent(() => (inner, input, now) => {
   if (input.type !== 'client.request' || input.request.op !== 'put') return inner.step(input, now)
-  const { context: _, ...blind } = input.request
-  return inner.step({ ...input, request: blind }, now)
+  return inner.step({ ...input, request: { ...input.request, context: {} } }, now)
 })
 
 /** Refuses to coordinate requests of other nodes. */

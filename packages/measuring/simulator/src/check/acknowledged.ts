@@ -1,10 +1,10 @@
 // Checks, in the trace of a simulated run, that no acknowledged write is lost.
 //
 // Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write has superseded
-// it. A client cannot have meant to replace a version that it never saw, so only two kinds of writes may supersede a put:
+// it. A client cannot have meant to replace a version that it never saw, so only these writes may supersede a put:
 //
 // - a put or delete whose context (the versions that its client had seen) covers it;
-// - a delete without a context that had not finished when the put began. An attempt that its retry has overtaken counts only if its
+// - a delete or a put without a context, or an update that overwrites the state, if it had not finished when the put began. An attempt that its retry has overtaken counts only if its
 //   coordinator could not find the retry's receipt (once.ts).
 //
 // A put with a lifetime is also safe if a disk held it until it expired, by the clock of a node that may end lifetimes. A node that has just
@@ -135,14 +135,26 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
   /** Whether the write has a lifetime, and was held until that ended. */
   function hasLivedOut(write: Operation, tag: string): boolean {
     const { request } = write
-    if (request.op !== 'put' || request.expiresAt === undefined) return false
+    const { key } = request
+    const expiresAt = lifetimeOf(write, tag)
+    if (expiresAt === undefined) return false
     // A version that was superseded within a shared commit has reached no disk.
-    const heldUntil = tags.heldUntil(request.key, tag) ?? endOf(write)
-    const { key, expiresAt } = request
+    const heldUntil = tags.heldUntil(key, tag) ?? endOf(write)
     if (expiresAt <= story.clocks.latestTrusted(Math.min(heldUntil, story.endedAt))) return true
     return (byKey.get(key) ?? [])
       .filter((other) => endOf(other) >= write.askedAt && other.askedAt <= heldUntil)
       .some((other) => ranOnUncheckedClock(story, plan, other, expiresAt))
+  }
+
+  /** An update has the lifetime of its object, which a put of code must have asked for. */
+  function lifetimeOf({ request }: Operation, tag: string): Millis | undefined {
+    if (request.op !== 'put') return undefined
+    if (!request.update) return request.expiresAt
+    const expiresAt = tags.versionsOf(request.key, tag).at(-1)?.version.expiresAt
+    const isAskedFor = byKey
+      .get(request.key)
+      ?.some((one) => one.request.op === 'put' && one.request.code !== undefined && one.request.expiresAt === expiresAt)
+    return isAskedFor ? expiresAt : undefined
   }
 
   function supersedes(by: Operation, write: Operation, dot: Dot): boolean {
@@ -163,8 +175,11 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     }
     // A COLLECTING program adds each put to its state, so no put replaces another. No get of `failing` succeeds, so its tags cannot be seen.
     if (request.op !== 'put' || (program !== undefined && COLLECTING.has(program))) return false
-    if (request.context === undefined || !covers(request.context)) return false
-    if (program !== 'failing' && !tags.hadSeen(by.client, key, tag, by.askedAt)) return false
+    const hasSeen =
+      request.context !== undefined &&
+      covers(request.context) &&
+      (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
+    if (!hasSeen && !overwrites(by, write, dot)) return false
     // A version that was superseded within a shared commit has reached no disk, so only its answer names it.
     const success = successOf(by)
     const dots = [
@@ -177,6 +192,26 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
       ({ response }) => !response.ok && response.failure.code === 'WRITE_QUORUM_UNMET'
     )
     return wasStored && hasLivedOut(by, tagOf(request) as string)
+  }
+
+  /** Whether the put `by` replaces whatever it finds, and may have found the write. */
+  function overwrites(by: Operation, write: Operation, dot: Dot): boolean {
+    const { request } = by
+    const tag = tagOf(request)
+    if (request.op !== 'put' || tag === undefined || request.code !== undefined) return false
+    // An update replaces a plain value only as a put does.
+    const found = tags.versionsOf(request.key, tagOf(write.request) as string)
+    const isForCode = request.update === true && found.every(({ version }) => version.code !== undefined)
+    if (request.context !== undefined && !isForCode) return false
+    // It must have read the write. Otherwise any later put would excuse any loss.
+    const made = tags.versionsOf(request.key, tag)
+    const hasRead = made.some(({ record }) => knows(record.context, dot))
+    if (made.length > 0 && !hasRead && !forgetsWithin(EVER_MS, plan)) return false
+    if (endOf(by) >= write.askedAt) return true
+    const late = lateAttempts.find(({ first }) => first.id === by.id)
+    if (late === undefined || endOf(late.first) < write.askedAt) return false
+    const written = successOf(by)?.context
+    return made.some(({ record }) => written === undefined || missesReceipt(record.context, written, plan))
   }
 
   // Whether the delete `by`, which has no context, may have run after the write. A failed delete may still take effect at any time. A successful one takes

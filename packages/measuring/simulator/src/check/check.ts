@@ -10,6 +10,7 @@ import { bystanders } from './bystanders.ts'
 import { causality } from './causality.ts'
 import { convergence, healing, merged, single } from './convergence.ts'
 import { counted } from './counted.ts'
+import { creation, creator } from './creation.ts'
 import { dots } from './dots.ts'
 import { durability } from './durability.ts'
 import { expiry } from './expiry.ts'
@@ -24,6 +25,7 @@ import { parts } from './parts.ts'
 import { permission } from './permission.ts'
 import { proofs } from './proofs.ts'
 import { refusals } from './refusals.ts'
+import { replacing } from './replacing.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
 import { full, room } from './room.ts'
@@ -51,6 +53,9 @@ const CHECKERS: readonly Checker[] = [
   serial,
   counted,
   once,
+  replacing,
+  creation,
+  creator,
   proofs,
   checked,
   withCopy,

@@ -11,6 +11,7 @@ import {
   type NodeId,
   type ObjectRecord,
   PLAIN_VALUE_BYTES,
+  type Sibling,
   type Value,
   type VersionVector
 } from '@halley/model'
@@ -39,6 +40,12 @@ function tagsOf(value: Value | undefined): readonly string[] {
   return [...tagsOf(tag), ...tagsOf(items)]
 }
 
+/** A version, with the record in which it was first stored. */
+export interface FirstStored {
+  readonly version: Sibling
+  readonly record: ObjectRecord
+}
+
 /** What the trace says about each tag. */
 export class TagHistory {
   /** Tags that the final read (the "last look") returned, as `key tag`. */
@@ -47,8 +54,8 @@ export class TagHistory {
   readonly #keysRead = new Set<Key>()
   /** Tags that a disk holds at the end, as `key tag`. */
   readonly #held = new Set<string>()
-  /** The dots (ids) of the versions that ever contained the tag. */
-  readonly #dots = new Map<string, Map<string, Dot>>()
+  /** The versions that ever contained the tag, by `key tag` and their names. */
+  readonly #versions = new Map<string, Map<string, FirstStored>>()
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
@@ -80,7 +87,12 @@ export class TagHistory {
 
   /** The dots of the versions that ever contained the tag. Several coordinators may have carried out the same put. */
   dotsOf(key: Key, tag: string): Dot[] {
-    return [...this.#dots.getOrInsertComputed(`${key} ${tag}`, () => new Map()).values()]
+    return this.versionsOf(key, tag).map(({ version }) => version.dot)
+  }
+
+  /** Those versions, in the order in which they were first stored. */
+  versionsOf(key: Key, tag: string): FirstStored[] {
+    return [...(this.#versions.get(`${key} ${tag}`)?.values() ?? [])]
   }
 
   hadSeen(client: string, key: Key, tag: string, at: Millis): boolean {
@@ -123,11 +135,13 @@ export class TagHistory {
     if (!this.#seen.has(what)) this.#seen.set(what, at)
   }
 
-  #noteRecord(key: Key, { context, siblings }: ObjectRecord): void {
-    for (const { dot, kind, state } of siblings) {
-      if (kind === 'tombstone') this.#tombstones.getOrInsert(key, []).push(context)
-      for (const tag of tagsIn(state))
-        this.#dots.getOrInsertComputed(`${key} ${tag}`, () => new Map()).set(nameOf(key, dot), dot)
+  #noteRecord(key: Key, record: ObjectRecord): void {
+    for (const version of record.siblings) {
+      if (version.kind === 'tombstone') this.#tombstones.getOrInsert(key, []).push(record.context)
+      for (const tag of tagsIn(version.state))
+        this.#versions
+          .getOrInsertComputed(`${key} ${tag}`, () => new Map())
+          .getOrInsert(nameOf(key, version.dot), { version, record })
     }
   }
 }

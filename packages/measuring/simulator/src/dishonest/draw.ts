@@ -36,7 +36,7 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
   const world = drawWorld(prng.fork('world'), { nodes: count, calm: fair, forgetAfterMs: 20_000 })
   const { storageBytes, ownerStorageBytes } = NODE_DEFAULTS
   const isOpen = prng.chance(0.5)
-  const rules = { limitsCopies: isOpen, isOpenNetwork: isOpen }
+  const rules = { isClosed: !isOpen, limitsCopies: isOpen, isOpenNetwork: isOpen }
   const keys = Array.from({ length: 1 + prng.below(3) }, (_, at) => ({
     key: ownedKey(`${publicKeyOf(OWNER)}/k${at}`)
   }))

@@ -52,7 +52,7 @@ export class Bank extends Workload {
     }
   }
 
-  /** Sends `left` more requests with transfers, at random intervals. The first put of an account only creates it. */
+  /** Sends `left` more requests with transfers, at random intervals. One that finds no account only leads to its creation. */
   #transfer(left: number): void {
     const prng = this.prng
     if (left === 0 || !this.isOpen) return
@@ -62,13 +62,11 @@ export class Bank extends Workload {
       amount: 1 + prng.below(20),
       item: `${from}.${left}.${at}`
     }))
-    const request = {
-      op: 'put',
-      key: orderedKey(from),
-      code: sourceOf('account'),
-      value: encodeValue({ transfers })
-    } as const
-    this.send(prng.pick(this.plan.nodes), request)
+    const [node, key] = [prng.pick(this.plan.nodes), orderedKey(from)]
+    this.send(node, { op: 'put', key, update: true, value: encodeValue({ transfers }) }, (response) => {
+      if (this.isOpen && !response.ok && response.failure.code === 'NOT_FOUND')
+        this.send(node, { op: 'put', key, code: sourceOf('account') })
+    })
     this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
   }
 

@@ -2,7 +2,8 @@
 // and what its client learned. A client retries with the same id through the next node, as packages/interfaces/client does.
 //
 // A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes, and each object holds a list of tags, its `items`. A step
-// that is `knowing` sends the context that the client last saw, and one that is `matching` makes that context a condition.
+// that is `knowing` sends the context that the client last saw, and one that is `matching` makes that context a condition. A put to a list is an
+// update. If that finds no list, the client creates one, in a call of its own that is `absent`.
 
 import { groupOf } from '@halley/cores'
 import {
@@ -149,7 +150,9 @@ export class OrderedClient extends PlannedClient {
       const tag = response.op === 'get' ? itemsOf(response)?.[0] : step.tag
       this.#known.set(step.key, { context: response.context, tag: tag ?? '' })
     }
-    this.begin()
+    const isListAbsent = response?.ok === false && response.failure.code === 'NOT_FOUND' && step.op === 'put'
+    if (isListAbsent) this.take({ ...step, tag: `${step.tag}b`, absent: true }, `${call.id}b`)
+    else this.begin()
   }
 
   #request(step: ClientStep, context: VersionVector | undefined, at: Millis): ClientRequest {
@@ -165,7 +168,7 @@ export class OrderedClient extends PlannedClient {
       op,
       key,
       value: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
-      ...(program === undefined ? {} : { code: sourceOf(program) }),
+      ...(program !== undefined && (step.absent ? { code: sourceOf(program) } : { update: true })),
       ...(step.absent ? { conditions: { noneMatch: '*' } } : condition),
       ...(ttlMs === undefined ? {} : { expiresAt: at + ttlMs })
     }
@@ -216,15 +219,17 @@ export function itemsOf(response: ClientResponse | undefined): readonly string[]
   return (state as { readonly items?: string[] } | null | undefined)?.items
 }
 
+const REJECTIONS = ['PRECONDITION_FAILED', 'CONFLICT', 'NOT_FOUND']
+
 /** Whether the object has decided on the request, for or against it. */
 export function isDecision(response: ClientResponse): boolean {
-  return response.ok || ['PRECONDITION_FAILED', 'CONFLICT'].includes(response.failure.code)
+  return response.ok || REJECTIONS.includes(response.failure.code)
 }
 
 function mayHaveRun({ code, details }: Failure): boolean {
   return (
     details?.outcome !== undefined ||
-    ['TIMEOUT', 'NO_REPLY', 'PRECONDITION_FAILED', 'CONFLICT'].includes(code)
+    ['TIMEOUT', 'NO_REPLY', ...REJECTIONS].includes(code)
   )
 }
 

@@ -61,7 +61,7 @@ const OPEN_SHARE = 0.2
 
 /** No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes need. */
 function withOpenNetwork({ world, ...plan }: Plan): Plan {
-  const node = { ...world.node, limitsCopies: true, isOpenNetwork: true, queriers: ['*'] }
+  const node = { ...world.node, isClosed: false, limitsCopies: true, isOpenNetwork: true, queriers: ['*'] }
   return { ...plan, world: { ...world, node } }
 }
 
@@ -118,6 +118,7 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
   const replaceAfterMs = prng.pick([1_600, 2_500, 4_000])
   const node: NodeOptions = {
     ...SIMULATED_DEFAULTS,
+    isClosed: true,
     placement,
     partitions,
     gossipEveryMs,
@@ -195,6 +196,6 @@ function drawPlainStep(prng: Prng, tag: string, hasLargeValues: boolean): Action
 function drawListStep(prng: Prng, tag: string): Action {
   if (prng.chance(0.3)) return { op: 'get' }
   if (prng.chance(0.06)) return { op: 'delete' }
-  if (prng.chance(0.6)) return { op: 'put', tag, code: true }
+  if (prng.chance(0.6)) return { op: 'put', tag }
   return { op: 'get', tag, ...(prng.chance(0.2) ? { waitMs: 200 + prng.below(1_500) } : {}) }
 }

@@ -8,6 +8,7 @@
 import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import { type KeyPlan, leaversOf, type Plan } from '../plan/plan.ts'
+import { CLASS } from '../world/programs.ts'
 import { type Call, isDecision, itemsOf } from './clients.ts'
 import { findAnomaly, IMPOSSIBLE, type Operation, type State } from './linearizable.ts'
 import { isTick } from './programs.ts'
@@ -66,11 +67,15 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
       return isDecided(call) ? [{ ...common, apply: read }] : []
     if (program === undefined || step.op === 'delete')
       return [{ ...common, apply: (state) => write(call, state, common.isOptional, slackMs) }]
-    // An append has to follow the items that clients saw before its own. A get with a tag appends only to a list that exists.
+    // A put that is `absent` needs a free key, and the call of an instance takes either. All others need a list.
+    const isPossible = (state: State | undefined): boolean =>
+      (program === CLASS && step.op === 'put') || (state === undefined) === (step.absent === true)
+    if (isDecided(call) && !response?.ok)
+      return [{ ...common, apply: (state) => (isPossible(state) ? IMPOSSIBLE : state) }]
+    // An append has to follow the items that clients saw before its own.
     const append: Operation['apply'] = (state) => {
       const [items, tag] = [state?.items ?? [], step.tag ?? '']
-      const fits =
-        (seen.get(tag) ?? items.join()) === items.join() && (state !== undefined || step.op !== 'get')
+      const fits = (seen.get(tag) ?? items.join()) === items.join() && isPossible(state)
       return fits ? { items: [...items, tag] } : IMPOSSIBLE
     }
     if (!isDecided(call)) return [{ ...common, apply: append }]

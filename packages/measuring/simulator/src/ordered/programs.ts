@@ -12,7 +12,7 @@ const TICK = '@'
 /** Timer events of a `ticking-list`. */
 export const TICKS = 5
 
-/** The handlers of a list. A get with a capability waits for a later reply, which the next put sends. */
+/** The handlers of a list, which anybody may delete. A get with a capability waits for a later reply, which the next put sends. */
 const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),
   onUpdate: ({ state, incoming }) => {
@@ -25,6 +25,7 @@ const LIST: Handlers = {
       ...(replies.length > 0 ? { replies } : {})
     }
   },
+  onDelete: () => ({}),
   onGet: ({ state, payload, caller: { capability } }) => {
     if (payload === undefined) return { reply: state }
     const longer = withItem(state, String(payload))

@@ -60,7 +60,9 @@ export interface ClientStep {
   readonly tag?: string
   /** For a put to a key without code: how many bytes its value has besides the tag. */
   readonly padding?: number
-  /** For a put: whether it carries the code of the key's program. */
+  /** For a put to a key without code: it has no context, and so replaces what is there. Other puts have at least an empty one. */
+  readonly replaces?: boolean
+  /** For a put to a key with a program: it brings the code, unless its client knows that the object exists (../run/clients.ts). */
   readonly code?: boolean
   /** For a put: it is the dry run of a deploy. */
   readonly dry?: boolean

@@ -5,7 +5,10 @@ import type { WatchCursor } from '@halley/cores'
 import {
   type ClientRequest,
   type ClientResponse,
+  defined,
+  EMPTY_VECTOR,
   encodeValue,
+  type Failure,
   type Key,
   type Millis,
   type NodeId,
@@ -18,7 +21,7 @@ import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, PASSWORD, REHEARSED, sourceOf } from '../world/programs.ts'
 import { sign } from '../world/users.ts'
 import type { World } from '../world/world.ts'
-import { callWithRetries } from './retries.ts'
+import { type Call, callWithRetries } from './retries.ts'
 
 /** Takes the steps of a client's plan, one at a time. */
 export abstract class PlannedClient {
@@ -75,10 +78,19 @@ export abstract class PlannedClient {
   }
 }
 
-/** A client of always-writable objects. */
+/**
+ * A client of always-writable objects. It reacts to some failures as a program would, with a second request:
+ *
+ *   an update finds no object                       it creates the object
+ *   an update cannot tell whether there is one      it writes anyway: the code, or else a plain value
+ *   a put of code finds an object                   it updates that
+ *   only the creator may delete or deploy           it asks the creator's node
+ */
 export class Client extends PlannedClient {
   readonly #keys: readonly KeyPlan[]
   readonly #contexts = new Map<Key, VersionVector>()
+  /** The keys that had an object, by the last answer. */
+  readonly #taken = new Set<Key>()
 
   constructor(own: ClientPlan, keys: readonly KeyPlan[], world: World) {
     super(own, world)
@@ -86,11 +98,19 @@ export class Client extends PlannedClient {
   }
 
   protected take(step: ClientStep, id: string): void {
-    const client = this.own.name
     const request = this.#request(step)
+    this.#send(step, id, request, (response) => {
+      const second = response?.ok === false ? this.#secondRequest(step, request, response.failure) : undefined
+      if (second === undefined) this.begin()
+      else this.#send(second.step, `${id}b`, second.request, () => this.begin())
+    })
+  }
+
+  #send(step: ClientStep, id: string, request: ClientRequest, then: Call['done']): void {
+    const client = this.own.name
     const done = (response?: ClientResponse): void => {
-      if (response?.ok && !step.dry) this.#contexts.set(step.key, response.context)
-      this.begin()
+      if (response?.ok && !step.dry) this.#note(step.key, response)
+      then(response)
     }
     const signed = this.proofOf(step, request, id)
     if (step.retries !== undefined)
@@ -99,34 +119,76 @@ export class Client extends PlannedClient {
     if (!this.world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)) done()
   }
 
+  #note(key: Key, response: ClientResponse & { ok: true }): void {
+    this.#contexts.set(key, response.context)
+    const isTaken = response.op === 'get' ? response.replies.length > 0 : response.op === 'put'
+    if (isTaken) this.#taken.add(key)
+    else this.#taken.delete(key)
+  }
+
   #request(step: ClientStep): ClientRequest {
     const { op, key, knowing, tag } = step
     if (op === 'get') return tag === undefined ? { op, key } : { op, key, payload: encodeValue(tag) }
     if (step.dry) return { op: 'put', key, over: 'rehearse', conditions: {}, code: sourceOf(REHEARSED) }
     if (step.deploys !== undefined)
       return { op: 'put', key, over: 'deploy', update: true, conditions: {}, code: sourceOf(step.deploys) }
-    const known = knowing ? this.#contexts.get(key) : undefined
-    const context = known === undefined ? {} : { context: known }
-    if (op === 'put') return { ...this.#put(step), ...context }
+    if (op === 'put') return this.#put(step, this.#firstKindOf(step))
+    const context = knowing ? this.#contexts.get(key) : undefined
     // A client that knows the object also knows the password that the test object `veto` requires for a delete (../world/programs.ts).
-    return { op, key, ...context, ...(knowing ? { payload: encodeValue(PASSWORD) } : {}) }
+    return { op, key, ...defined({ context }), ...(knowing ? { payload: encodeValue(PASSWORD) } : {}) }
   }
 
-  #put({ key, node, tag = '', padding, code = false, absent = false, ttlMs }: ClientStep): PutRequest {
-    const { program, quorum } = this.#keys.find((one) => one.key === key) ?? {}
+  #firstKindOf({ key, code, absent }: ClientStep): PutKind {
+    if (this.#planOf(key).program === undefined) return 'value'
+    if (absent) return code ? 'code' : 'value'
+    return code && !this.#taken.has(key) ? 'code' : 'update'
+  }
+
+  #secondRequest(
+    step: ClientStep,
+    first: ClientRequest,
+    { code, details }: Failure
+  ): { step: ClientStep; request: ClientRequest } | undefined {
+    if (first.op === 'delete' || (first.op === 'put' && first.over !== undefined)) {
+      const creator = code === 'REFUSED' ? details?.owner : undefined
+      return typeof creator === 'string' ? { step: { ...step, node: creator }, request: { ...first } } : undefined
+    }
+    if (first.op !== 'put') return undefined
+    // The first request may still take effect, so this one has a tag of its own.
+    const put = (kind: PutKind) => ({ step, request: this.#put({ ...step, tag: `${step.tag}b` }, kind) })
+    if (first.update && code === 'NOT_FOUND') return put('code')
+    if (first.update && code === 'READ_QUORUM_UNMET') return put(step.code ? 'code' : 'value')
+    const isTaken = first.code !== undefined && code === 'REFUSED' && details?.handler === undefined
+    return isTaken ? put('update') : undefined
+  }
+
+  #put({ key, node, tag = '', padding, knowing, replaces, absent, ttlMs }: ClientStep, kind: PutKind): PutRequest {
+    const { program, quorum } = this.#planOf(key)
     const plain = padding === undefined ? tag : [tag, new Uint8Array(padding)]
     const state = program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }
+    const known = knowing ? this.#contexts.get(key) : undefined
+    // Dynamo's put has a context, even if its client knows nothing.
+    const context = replaces ? undefined : kind === 'value' ? (known ?? EMPTY_VECTOR) : known
     return {
       op: 'put',
       key,
       value: encodeValue(state, 'the value', PLAIN_VALUE_BYTES),
-      ...(code && program !== undefined ? { code: sourceOf(program) } : {}),
-      ...(quorum === undefined ? {} : { quorum }),
-      ...(absent ? { conditions: { noneMatch: '*' } } : {}),
-      ...(ttlMs === undefined ? {} : { expiresAt: this.timeAt(node) + ttlMs })
+      ...defined({ quorum, context }),
+      ...(kind === 'code' && program !== undefined && { code: sourceOf(program) }),
+      ...(kind === 'update' && { update: true }),
+      ...(absent && { conditions: { noneMatch: '*' } }),
+      // An update cannot change the object's lifetime.
+      ...(ttlMs !== undefined && kind !== 'update' && { expiresAt: this.timeAt(node) + ttlMs })
     }
   }
+
+  #planOf(key: Key): KeyPlan {
+    return this.#keys.find((one) => one.key === key) ?? { key }
+  }
 }
+
+/** What a put brings: a plain value, the code and the first state of an object, or a value for its onUpdate. */
+type PutKind = 'value' | 'code' | 'update'
 
 const RECONNECT_MS = 1_000
 

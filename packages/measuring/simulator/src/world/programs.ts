@@ -78,11 +78,14 @@ type Timers = Extract<Outcome, { stateChanged: boolean }>['timers']
 
 export type Handlers = Readonly<Record<string, (event: Event) => Result>>
 
+/** An update overwrites the state. */
+const REGISTER: Handlers = { onUpdate: ({ incoming }) => ({ state: incoming }) }
+
 export const PROGRAMS: Readonly<Record<string, Handlers>> = {
-  /** Has code, but no handlers. */
-  register: {},
+  register: REGISTER,
   /** Counts its gets in replicated and in replica-local state. */
   counter: {
+    ...REGISTER,
     onGet: ({ state, local }) => {
       const [count, gets] = [number(state.count) + 1, number(local.gets) + 1]
       return { state: { ...state, count }, local: { gets }, reply: { ...state, count, gets } }
@@ -90,6 +93,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   /** A greeting: each replica counts its own gets. */
   greeting: {
+    ...REGISTER,
     onGet: ({ state, local }) => {
       const gets = number(local.gets) + 1
       return { local: { gets }, reply: { ...state, gets } }
@@ -120,9 +124,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Refuses to be changed. */
   stubborn: { onUpdate: () => ({ decision: 'refuse' }) },
   /** Refuses to be deleted, unless the request carries the password. */
-  veto: { onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'keep' : 'refuse' }) },
+  veto: { ...REGISTER, onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'keep' : 'refuse' }) },
   /** A counter that sends a lookup before it counts. */
   slow: {
+    ...REGISTER,
     onGet: ({ key, results, state }) =>
       results.length === 0
         ? { asks: { type: 'lookup', key } }
@@ -130,6 +135,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   /** Each replica counts its own gets. A get asks all replicas, and answers with the sum. */
   census: {
+    ...REGISTER,
     onGet: ({ key, caller, results: [found, gathered], state, local }) => {
       const gets = number(local.gets) + 1
       if (caller.object === key) return { local: { gets }, reply: gets }
@@ -140,6 +146,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   /** Tries to copy itself to another key, which is forbidden. */
   worm: {
+    ...REGISTER,
     onGet: ({ key, results: [refused], state }) =>
       refused === undefined
         ? { asks: { type: 'put', key: `${key}'`, value: encodeValue(state) } }
@@ -147,6 +154,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   /** Signed by an operator, so it may read and delete another object. That object does not exist. */
   reader: {
+    ...REGISTER,
     onGet: ({ results: [found, gone], state }) => {
       if (found === undefined) return { asks: { type: 'get', key: 'elsewhere' }, signed: true }
       const payload = encodeValue(PASSWORD)
@@ -155,7 +163,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
         : { reply: state }
     }
   },
-  failing: { onGet: () => ({ fails: 'HANDLER_THREW' }) },
+  failing: { ...REGISTER, onGet: () => ({ fails: 'HANDLER_THREW' }) },
   /**
    * A cart with two timers: one of the object (`beat`), and one of each replica (`pulse`). `ticks` and `local.ticks` hold the due times of
    * the timer events that have run. Both timers stop after BEATS events of the object.
@@ -201,13 +209,15 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     }
   },
   /** Its ticks and gets change nothing. */
-  idle: { onGet: ({ state }) => ({ reply: state }), onTimer: ({ timer }) => tickOf(timer, {}) },
+  idle: { ...REGISTER, onGet: ({ state }) => ({ reply: state }), onTimer: ({ timer }) => tickOf(timer, {}) },
   /** Counts its ticks. */
   busy: {
+    ...REGISTER,
     onTimer: ({ state, timer }) => tickOf(timer, { state: { ...state, ticks: number(state.ticks) + 1 } })
   },
   /** Its ticks change nothing, and its merge lists the tags of all versions. */
   merging: {
+    ...REGISTER,
     onTimer: ({ timer }) => tickOf(timer, {}),
     onMerge: ({ siblings }) => ({
       state: { items: [...new Set(siblings.flatMap(({ tag, items }) => texts(items ?? [tag ?? ''])))].sort() }
@@ -236,7 +246,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Chooses all nodes near its key. */
   chooser: { selectReplicas: ({ neighbors }) => ({ reply: [...neighbors] }) },
   /** Deletes itself when it is read. */
-  once: { onGet: ({ state }) => ({ deleteSelf: true, reply: state }) }
+  once: { ...REGISTER, onGet: ({ state }) => ({ deleteSelf: true, reply: state }) }
 }
 
 export type Program = keyof typeof PROGRAMS & string
@@ -265,7 +275,7 @@ export const MERGING: ReadonlySet<Program> = new Set([
   'merging'
 ])
 
-/** Programs whose default timer ticks beside the clients, and which any put may replace (check/bystanders.ts). */
+/** Programs whose default timer ticks beside the clients, and whose state any update overwrites (check/bystanders.ts). */
 export const TICKING: ReadonlySet<Program> = new Set(['idle', 'busy', 'merging'])
 
 export const REHEARSED: Program = 'rehearsed'

@@ -110,6 +110,7 @@ function showMessage(message: Message): string {
 function showRequest(request: ClientRequest): string {
   const parts: string[] = [request.op, request.key]
   if (request.op === 'put') {
+    if (request.update) parts.push('update')
     if (request.code !== undefined) parts.push(request.code)
     if (request.value !== undefined) parts.push(showState(request.value))
     if (request.quorum !== undefined)

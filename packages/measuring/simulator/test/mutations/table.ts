@@ -447,7 +447,7 @@ const OBJECTS: readonly Mutation[] = [
     what: 'lets a put supersede what its client has not seen',
     caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'dht/objects/src/events/put-edits.ts',
-    find: 'hasSeen(context, stored)',
+    find: 'hasSeen(request.context ?? EMPTY_VECTOR, stored)',
     replace: 'true'
   },
   {

@@ -109,7 +109,7 @@ function drawStep(prng: Prng, habits: Habits, near: readonly NodeId[], tag: stri
   const knowing = prng.chance(contexts)
   if (dice < gets + deletes) return { ...step, op: 'delete', knowing }
   // A put without code may create a plain value, which the next put replaces. Objects that accumulate their puts must not lose any, so
-  // their puts always carry the code.
+  // their clients always have the code.
   const collects = program !== undefined && COLLECTING.has(program)
   const code = program !== undefined && (collects || prng.chance(0.7))
   // Objects that accumulate their puts do not expire, because everything in them would expire at once.

@@ -32,7 +32,8 @@ const VARIATIONS = {
   'synchronous loads': { share: 0.4, add: withSynchronousLoads },
   bystanders: { share: 0.2, add: withBystanders },
   diaries: { share: 0.6, add: withDiaries },
-  hangs: { share: 0.15, add: withHangs }
+  hangs: { share: 0.15, add: withHangs },
+  replacing: { share: 0.4, add: withReplacingPuts }
 }
 
 type Variation = keyof typeof VARIATIONS
@@ -84,7 +85,7 @@ function withCrowds(_: Prng, plan: Plan): Plan {
 function withPeerRules(prng: Prng, plan: Plan): Plan {
   // Nodes on loopback also refuse copies, but let any peer read. Their gets therefore have more ways to get around full homes.
   const isOpenNetwork = !hasSmallQuotas(plan) || prng.chance(0.5)
-  const node = { ...plan.world.node, limitsCopies: true, isOpenNetwork }
+  const node = { ...plan.world.node, isClosed: false, limitsCopies: true, isOpenNetwork }
   return { ...plan, world: { ...plan.world, node } }
 }
 
@@ -140,6 +141,17 @@ function withLargeValues(prng: Prng, plan: Plan): Plan {
     return { ...step, padding: prng.pick([VALUE_BYTES, between, PADDING_BYTES]) }
   }
   return { ...plan, clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(pad) })) }
+}
+
+/** Some or all of the puts to keys without code have no context (check/replacing.ts). */
+function withReplacingPuts(prng: Prng, plan: Plan): Plan {
+  const plain = plainKeysOf(plan)
+  const share = prng.pick([0.2, 0.5, 1])
+  const vary = (step: ClientStep): ClientStep =>
+    step.op === 'put' && plain.has(step.key) && prng.chance(share)
+      ? { ...step, knowing: false, replaces: true }
+      : step
+  return { ...plan, clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(vary) })) }
 }
 
 /** Each turns a plain key into an unusual one. Different plain keys stay different. */

@@ -68,6 +68,7 @@ function drawNodeOptions(prng: Prng, nodes: number, roundTripMs: Millis, forgetA
   const coordinatorTimeoutMs = 500 + 2 * replicaTimeoutMs + 6 * roundTripMs + prng.below(1_500)
   return {
     ...SIMULATED_DEFAULTS,
+    isClosed: true,
     quorum: prng.chance(0.7) ? NODE_DEFAULTS.quorum : drawQuorum(prng, nodes),
     replicaTimeoutMs,
     coordinatorTimeoutMs,

@@ -1,0 +1,63 @@
+// Checks the puts without a context in a simulated run, which replace the plain values that they find:
+//
+// 1. Such a put takes effect at most once. A second run would undo whatever was written or deleted since the first. As with any call, an attempt
+//    may still be repeated by a coordinator that does not see its write, or that cannot know of its retry (once.ts).
+// 2. In a run without faults, no later get shows a value that was written before the put began.
+//
+// acknowledged.ts checks that it does not undo a write that began after it had ended.
+import { isCalm, type Plan, plainKeysOf, quorumOf } from '../plan/plan.ts'
+import { missesOtherWriters, missesReceipt, overtaken } from './once.ts'
+import { type Checker, endOf, type Operation, successOf } from './story.ts'
+import { TagHistory, tagOf, tagsIn } from './tags.ts'
+import { knows, nameOf } from './versions.ts'
+
+const check = 'replacing'
+
+export const replacing: Checker = function* (story, plan) {
+  const plainKeys = plainKeysOf(plan)
+  const puts = story.operations.filter(
+    ({ request }) => request.op === 'put' && request.context === undefined && plainKeys.has(request.key)
+  )
+  if (puts.length === 0) return
+  const tags = new TagHistory(story)
+  const late = overtaken(story)
+  for (const { call, id, request, isRetry, askedAt } of puts) {
+    const [first, ...others] = tags.versionsOf(request.key, tagOf(request) as string)
+    if (first === undefined || (isRetry && missesOtherWriters(plan))) continue
+    const isOvertaken = late.some(({ retry }) => retry.id === id)
+    for (const { version, record } of others) {
+      // Two coordinators that do not see each other's write make two equal versions, which readers see as one.
+      if (isRetry && !knows(record.context, first.version.dot)) continue
+      if (isOvertaken && missesReceipt(record.context, first.record.context, plan)) continue
+      const message = `call ${call} is carried out again, as ${nameOf(request.key, version.dot)}`
+      yield { check, message, at: askedAt }
+    }
+  }
+  if (!isCalm(plan)) return
+  const writes = story.operations.filter(({ request }) => request.op !== 'get')
+  for (const get of story.operations) {
+    const success = successOf(get)
+    if (success?.op !== 'get' || get.isRetry) continue
+    const ofKey = ({ request }: Operation): boolean => request.key === get.request.key
+    const last = puts.findLast((put) => ofKey(put) && successOf(put) && endOf(put) < get.askedAt)
+    if (last === undefined || !overlaps(plan, get)) continue
+    const shown = success.replies.flatMap(({ value }) => tagsIn(value))
+    const older = writes.find(
+      (write) =>
+        ofKey(write) &&
+        !write.isRetry &&
+        write.askedAt >= story.formedAt &&
+        endOf(write) < last.askedAt &&
+        shown.includes(tagOf(write.request) ?? '')
+    )
+    if (older === undefined) continue
+    const message = `call ${get.call} is shown ${tagOf(older.request)}, which call ${last.call} had replaced`
+    yield { check, message, at: get.askedAt }
+  }
+}
+
+/** Whether each read of the key meets each write. */
+function overlaps(plan: Plan, { request }: Operation): boolean {
+  const { n, r, w } = quorumOf(plan, request.key)
+  return r + w > n
+}
