@@ -83,10 +83,22 @@ test('a register must not lose a write that no other write superseded', () => {
   good.put(['b'], { basis: read.id })
   assert.deepEqual(good.ends([['b']]), [])
 
-  const blind = new Written('register-1')
-  blind.put(['a'])
-  blind.put(['b'])
-  assert.deepEqual(blind.ends([['b']]), ['kept: a, acknowledged by call 0 (n1), is lost'])
+  const unseen = new Written('register-1')
+  const basis = unseen.get([]).id
+  unseen.put(['a'], { basis })
+  unseen.put(['b'], { basis })
+  assert.deepEqual(unseen.ends([['b']]), ['kept: a, acknowledged by call 1 (n1), is lost'])
+})
+
+test('a put without a context replaces earlier writes, but no later one', () => {
+  const endsWith = (tag: string): string[] => {
+    const written = new Written('register-1')
+    written.put(['a'])
+    written.put(['b'])
+    return written.ends([[tag]])
+  }
+  assert.deepEqual(endsWith('b'), [])
+  assert.deepEqual(endsWith('a'), ['kept: b, acknowledged by call 1 (n1), is lost'])
 })
 
 test('a write must not be lost together with the one that superseded it', () => {

@@ -81,24 +81,19 @@ const agreed: Checker = ({ key, lastLook }) => {
 }
 
 // No write is lost that was acknowledged, or returned by a get. At the end, it can be read, or a later write has superseded it. That later
-// write has to be safe in the same sense, or be a delete, and its client must have seen the earlier one.
+// write has to be safe in the same sense, or be a delete, and its client must have seen the earlier one. A put without a context need not have
+// seen it, but must not have succeeded before the earlier one began.
 const kept: Checker = (story) => {
   const { key, calls, lastLook, history } = story
   const final = new Set(lastLook.flatMap(shownTo).flatMap(({ tags }) => tags))
   const shown = new Map<string, number>()
   for (const call of calls)
     for (const { tags } of shownTo(call)) for (const tag of tags) if (!shown.has(tag)) shown.set(tag, call.id)
-  const safe = new Set(final)
+  const safe = safeTags(story, final)
   const violations: Violation[] = []
-  // A write begins after those that its client has seen. So when going from the last write to the first, each write's successors are
-  // already judged.
-  const successors = successorsOf(story)
   for (const write of calls.toSorted((a, b) => b.startedAt - a.startedAt)) {
     const tag = tagOf(write)
-    if (tag === undefined || write.op !== 'put') continue
-    const followers = usageOf(key) === 'set' ? [] : (successors.get(tag) ?? [])
-    if (followers.some((by) => by.op === 'delete' || safe.has(tagOf(by) as string))) safe.add(tag)
-    if (safe.has(tag)) continue
+    if (tag === undefined || write.op !== 'put' || safe.has(tag)) continue
     const reader = shown.get(tag)
     if (write.answer?.ok === true)
       violations.push(
@@ -194,16 +189,28 @@ function namedBy({ byId }: Story, { basis }: Call): Set<string> {
   return new Set(source === undefined ? [] : shownTo(source).map(({ version }) => version))
 }
 
-/** For each tag, the puts and deletes that supersede it. */
-function successorsOf({ calls, byId }: Story): Map<string, Call[]> {
-  const successors = new Map<string, Call[]>()
-  for (const call of calls) {
-    const source = call.basis === undefined ? undefined : byId.get(call.basis)
-    if (source === undefined || call.op === 'get') continue
-    for (const tag of shownTo(source).flatMap(({ tags }) => tags))
-      successors.set(tag, [...(successors.get(tag) ?? []), call])
+/** The tags that can be read at the end, and those that a delete or a put with a safe tag may have superseded. */
+function safeTags({ key, calls, byId }: Story, final: ReadonlySet<string>): Set<string | undefined> {
+  const safe = new Set<string | undefined>(final)
+  if (usageOf(key) === 'set') return safe
+  const puts = calls.filter(({ op }) => op === 'put')
+  const supersede = (by: Call): void => {
+    if (by.basis === undefined) {
+      const until = by.answer?.ok === true ? by.endedAt : Number.POSITIVE_INFINITY
+      for (const put of puts) if (put.startedAt < until) safe.add(tagOf(put))
+      return
+    }
+    const source = byId.get(by.basis)
+    for (const { tags } of source === undefined ? [] : shownTo(source)) for (const tag of tags) safe.add(tag)
   }
-  return successors
+  for (const call of calls) if (call.op === 'delete') supersede(call)
+  const byTag = new Map(puts.map((put) => [tagOf(put), put]))
+  // The loop also visits the tags that it adds.
+  for (const tag of safe) {
+    const put = byTag.get(tag)
+    if (put !== undefined) supersede(put)
+  }
+  return safe
 }
 
 function versionsOf(shown: readonly Shown[]): string {

@@ -83,7 +83,7 @@ export async function work(
       await journal.ask({ client, node, op: 'delete', key, basis }, patienceMs)
     } else {
       const kept = use === 'set' ? new Set(shownTo(basis).flatMap(({ tags }) => tags)) : []
-      // One put in ten carries no context.
+      // One put in ten carries no context, and so replaces what it finds.
       const isBlind = use !== 'set' && prng.chance(0.1)
       const put = { client, node, op: 'put', key, tags: [...kept, tag] } as const
       await journal.ask(isBlind ? put : { ...put, basis }, patienceMs)
@@ -105,7 +105,7 @@ async function answerTo(http: string, { op, key, tags, basis }: Asked, patienceM
   const body = (await answer.json()) as Body
   const told = answer.headers.get('halley-context') ?? undefined
   const carried = told === undefined ? {} : { context: told }
-  if (op === 'get' && body.error?.code === 'NOT_FOUND') return { ok: true, shown: [] }
+  if (op === 'get' && body.error?.code === 'NOT_FOUND') return { ok: true, ...carried, shown: [] }
   if (body.error !== undefined) return { ok: false, code: body.error.code }
   if (op !== 'get') return { ok: true, ...carried, versions: body.versions ?? [] }
   const shown = body.siblings ?? [{ version: body.version as string, value: body.value as Value }]

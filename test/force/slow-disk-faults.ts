@@ -29,8 +29,8 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
       const paths = spaces.flatMap((space) =>
         Array.from({ length: KEYS }, (_, at) => `${space}/${name}-${at}`)
       )
-      const putAll = async (body: object): Promise<boolean> => {
-        const puts = paths.map((path) => put(cluster, prng.pick(healthy), path, body))
+      const putAll = async (body: object, headers = {}): Promise<boolean> => {
+        const puts = paths.map((path) => put(cluster, prng.pick(healthy), path, body, headers))
         return (await Promise.all(puts)).every(Boolean)
       }
       const hasLog = async (): Promise<boolean> => {
@@ -42,7 +42,7 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
       cluster.setDiskDelay(sick, delayMs)
       const heal = async (): Promise<string> => {
         const attempts = await repeat(cluster, `all keys are served beside the ${name} of ${sick}`, () =>
-          putAll({ value: 1 })
+          putAll({ value: 1 }, { 'halley-update': 'true' })
         )
         cluster.setDiskDelay(sick, 0)
         return `the others served all keys at attempt ${attempts}`
@@ -64,10 +64,16 @@ async function repeat(cluster: Cluster, goal: string, attempt: () => Promise<boo
 }
 
 /** Returns whether the put has succeeded. */
-export async function put(cluster: Cluster, node: string, path: string, body: object): Promise<boolean> {
+export async function put(
+  cluster: Cluster,
+  node: string,
+  path: string,
+  body: object,
+  headers = {}
+): Promise<boolean> {
   const response = await fetch(`${cluster.http(node)}/v1/${path}`, {
     method: 'PUT',
-    headers: { 'content-type': 'application/json' },
+    headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(body),
     signal: AbortSignal.timeout(LIMIT_MS)
   })

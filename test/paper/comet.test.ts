@@ -96,11 +96,12 @@ describe('Comet, ASO Extension API, onPut: the object decides when it is first p
   })
 })
 
-describe('Comet, ASO Extension API, onUpdate: as we read it, on a put over an object the old object decides', () => {
-  const put = (cluster: Cluster, value: Value, handlers: string) =>
-    cluster.put('A', 'k', value, { code: sourceOf(handlers) })
+describe('Comet, ASO Extension API, onUpdate: as we read it, the stored object decides what an update does', () => {
+  const create = (cluster: Cluster, value: Value) =>
+    cluster.put('A', 'k', value, { code: sourceOf('update') })
+  const update = (cluster: Cluster, value: Value) => cluster.put('A', 'k', value, { update: true })
 
-  it('it sees its own state and what came, whatever code came with it', () => {
+  it('it sees its own state and what came', () => {
     const seen: Value[] = []
     const cluster = active({
       update: ({ incoming, source }, state) => {
@@ -108,24 +109,33 @@ describe('Comet, ASO Extension API, onUpdate: as we read it, on a put over an ob
         return {}
       }
     })
-    put(cluster, 'old', 'update')
-    put(cluster, 'new', 'get')
+    create(cluster, 'old')
+    update(cluster, 'new')
     assert.deepEqual(seen, ['old', 'new', sourceOf('update')])
   })
 
-  it('accepting replaces data and code', () => {
-    const cluster = active({ update: () => ({ decision: 'accept' }) })
-    put(cluster, 'old', 'update')
-    put(cluster, 'new', 'timer')
+  it('taking what came replaces the data, but unlike in Comet the code stays', () => {
+    const cluster = active({ update: () => ({ stateChanged: true }) })
+    create(cluster, 'old')
+    update(cluster, 'new')
     assert.deepEqual(values(cluster.get('B', 'k')), ['new'])
-    assert.equal(cluster.held('A', 'k').siblings[0]?.code?.source, sourceOf('timer'))
+    assert.equal(cluster.held('A', 'k').siblings[0]?.code?.source, sourceOf('update'))
+  })
+
+  it('unlike in Comet, a put of other code does not reach it, nor does a value that is no update', () => {
+    const cluster = active({ update: () => assert.fail('onUpdate has run') })
+    create(cluster, 'old')
+    const before = disks(cluster)
+    assert.equal(told(cluster.put('A', 'k', 'new', { code: sourceOf('timer') })), 'REFUSED')
+    assert.equal(told(cluster.put('A', 'k', 'new')), 'REFUSED')
+    assert.deepEqual(disks(cluster), before)
   })
 
   it('keeping itself leaves data and code as they were, and is no failure', () => {
     const cluster = active({ update: ({ state = encodeValue(null) }) => ({ decision: 'keep', state }) })
-    put(cluster, 'old', 'update')
+    create(cluster, 'old')
     const before = disks(cluster)
-    assert.equal(told(put(cluster, 'new', 'timer')), 'ok')
+    assert.equal(told(update(cluster, 'new')), 'ok')
     assert.deepEqual(disks(cluster), before)
   })
 
@@ -137,16 +147,16 @@ describe('Comet, ASO Extension API, onUpdate: as we read it, on a put over an ob
         stateChanged: true
       })
     })
-    put(cluster, ['a'], 'update')
-    put(cluster, ['b'], 'timer')
+    create(cluster, ['a'])
+    update(cluster, ['b'])
     assert.deepEqual(values(cluster.get('C', 'k')), [['a', 'b']])
   })
 
   it('refusing leaves it as it was and says so: a one-time value cannot be overwritten', () => {
     const cluster = active({ update: () => REFUSED })
-    put(cluster, 'old', 'update')
+    create(cluster, 'old')
     const before = disks(cluster)
-    assert.equal(told(put(cluster, 'new', 'get')), 'REFUSED')
+    assert.equal(told(update(cluster, 'new')), 'REFUSED')
     assert.deepEqual(disks(cluster), before)
   })
 })
@@ -246,7 +256,7 @@ describe('Comet, Local Restriction: a handler that breaks its limits is ended; t
       fails = true
       const answers = {
         get: () => cluster.get('A', 'k'),
-        update: () => cluster.put('A', 'k', 'y'),
+        update: () => cluster.put('A', 'k', 'y', { update: true }),
         delete: () => cluster.delete('A', 'k')
       }
       assert.equal(told(answers[event]()), 'INSTRUCTIONS_EXCEEDED')

@@ -9,6 +9,9 @@ import { record, show, showVector } from '../../packages/dht/model/test/words.ts
 import { contextOf, told, values } from '../../packages/dht/request-path/test/words.ts'
 import { Cluster } from '../support/cluster.ts'
 
+/** Dynamo's put always has a context. This is that of a get that found nothing. */
+const UNINFORMED = { context: {} }
+
 /** The nodes that hold a copy of the key. */
 function holders(cluster: Cluster, key = 'k'): string {
   return cluster.list.filter((name) => show(cluster.held(name, key)) !== '{}').join('')
@@ -22,8 +25,8 @@ function sent(cluster: Cluster, type: string): string[] {
 describe('Dynamo 4.1: the interface is get and put by key, with a context', () => {
   it('a get answers the object, or all its conflicting versions, and one context for them', () => {
     const cluster = new Cluster('ABC')
-    cluster.put('A', 'k', 'x')
-    cluster.put('A', 'k', 'y')
+    cluster.put('A', 'k', 'x', UNINFORMED)
+    cluster.put('A', 'k', 'y', UNINFORMED)
     const response = cluster.get('B', 'k')
     assert.deepEqual(values(response), ['x', 'y'])
     assert.equal(showVector(contextOf(response)), 'a2')
@@ -33,9 +36,16 @@ describe('Dynamo 4.1: the interface is get and put by key, with a context', () =
     const cluster = new Cluster('ABC')
     cluster.put('A', 'k', 'x')
     const context = contextOf(cluster.get('A', 'k'))
-    cluster.put('A', 'k', 'unseen')
+    cluster.put('A', 'k', 'unseen', UNINFORMED)
     cluster.put('B', 'k', 'y', { context })
     assert.deepEqual(values(cluster.get('C', 'k')).sort(), ['unseen', 'y'])
+  })
+
+  it('unlike in Dynamo, a put may have no context, and then it replaces every version', () => {
+    const cluster = new Cluster('ABC')
+    for (const value of ['x', 'y']) cluster.put('A', 'k', value, UNINFORMED)
+    cluster.put('B', 'k', 'z')
+    assert.deepEqual(values(cluster.get('C', 'k')), ['z'])
   })
 })
 
@@ -59,7 +69,7 @@ describe('Dynamo 4.3: each object is at N nodes, the first N of its preference l
     const cluster = new Cluster('ABCDE')
     cluster.kill('A')
     for (const [at, by] of ['BB', 'CC', 'DB', 'EB']) {
-      const response = cluster.put(at as string, at as string, 'x')
+      const response = cluster.put(at as string, at as string, 'x', UNINFORMED)
       assert.equal(response.ok && response.coordinator, by)
     }
   })
@@ -89,7 +99,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
 
   it('a put of a client that has read several versions puts an end to the branching', () => {
     const cluster = new Cluster('ABC')
-    for (const value of ['x', 'y']) cluster.put('A', 'k', value)
+    for (const value of ['x', 'y']) cluster.put('A', 'k', value, UNINFORMED)
     const context = contextOf(cluster.get('B', 'k'))
     cluster.put('C', 'k', 'xy', { context })
     assert.deepEqual(values(cluster.get('A', 'k')), ['xy'])

@@ -161,7 +161,8 @@ export const USES: Readonly<Record<string, Use>> = {
       }),
     change(clients, key) {
       const id = clients.newId()
-      return clients.ask({ key, method: 'PUT', body: { value: { id } }, shows: changedTo }, id)
+      const headers = { 'halley-update': 'true' }
+      return clients.ask({ key, method: 'PUT', headers, body: { value: { id } }, shows: changedTo }, id)
     }
   },
 

@@ -153,7 +153,10 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     const expiresAt = tags.versionsOf(request.key, tag).at(-1)?.version.expiresAt
     const isAskedFor = byKey
       .get(request.key)
-      ?.some((one) => one.request.op === 'put' && one.request.code !== undefined && one.request.expiresAt === expiresAt)
+      ?.some(
+        (one) =>
+          one.request.op === 'put' && one.request.code !== undefined && one.request.expiresAt === expiresAt
+      )
     return isAskedFor ? expiresAt : undefined
   }
 

@@ -1,6 +1,6 @@
 // Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each
 // simulated watcher has been shown the object as its replicas have it. In a run without faults, they are also shown each write that is not
-// immediately followed by another.
+// immediately followed by another. The watcher of an object whose onGet changes it is shown a failure.
 import {
   activeSiblings,
   covers,
@@ -13,6 +13,7 @@ import {
 } from '@halley/model'
 import { isCalm, isScarce, plainKeysOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
+import { CHANGED_BY_GETS, programOf } from '../world/programs.ts'
 import { homesOf } from './homes.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
 import { AHEAD } from './versions.ts'
@@ -29,7 +30,8 @@ export const watched: Checker = (story, plan) => {
   for (const event of only('shown')) {
     const { response } = event
     const dots = response.ok && response.op === 'get' ? response.replies.map(({ dot }) => dot) : undefined
-    last.set(event.watcher, dots === undefined ? 'a failure' : textOf(dots))
+    const failure = response.ok ? 'another answer' : response.failure.code
+    last.set(event.watcher, dots === undefined ? failure : textOf(dots))
   }
   const isReadable = (key: string): boolean =>
     operations
@@ -91,7 +93,9 @@ export const prompt: Checker = ({ only, operations }, plan) => {
 function shownOf(record: ObjectRecord, now: Millis): string {
   // A rival goes with the object that has outranked it (docs/build/objects/guarding.md).
   if (activeSiblings(record, now).length === 0) return textOf([])
-  return textOf(distinctSiblings(liveSiblings(record, now)).map(({ dot }) => dot))
+  const versions = distinctSiblings(liveSiblings(record, now))
+  if (versions.some(({ code }) => CHANGED_BY_GETS.has(programOf(code?.source ?? '')))) return 'METHOD_WRITES'
+  return textOf(versions.map(({ dot }) => dot))
 }
 
 /** Sorted, because a get shows outranked rivals first. */

@@ -227,10 +227,7 @@ export function isDecision(response: ClientResponse): boolean {
 }
 
 function mayHaveRun({ code, details }: Failure): boolean {
-  return (
-    details?.outcome !== undefined ||
-    ['TIMEOUT', 'NO_REPLY', ...REJECTIONS].includes(code)
-  )
+  return details?.outcome !== undefined || ['TIMEOUT', 'NO_REPLY', ...REJECTIONS].includes(code)
 }
 
 function isTransient(response: ClientResponse): boolean {

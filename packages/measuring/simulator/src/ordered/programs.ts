@@ -53,7 +53,7 @@ const addItem: Handlers[string] = ({ state, payload }) => {
 export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
   account: ACCOUNT,
   list: LIST,
-  [CLASS]: { onGet: withRows(addItem) },
+  [CLASS]: { onGet: withRows(addItem), onDelete: () => ({}) },
   'row-list': Object.fromEntries(Object.entries(LIST).map(([name, handler]) => [name, withRows(handler)])),
   'ticking-list': {
     ...LIST,

@@ -106,8 +106,9 @@ export class Client extends PlannedClient {
     })
   }
 
-  #send(step: ClientStep, id: string, request: ClientRequest, then: Call['done']): void {
+  #send({ ttlMs, ...rest }: ClientStep, id: string, request: ClientRequest, then: Call['done']): void {
     const client = this.own.name
+    const step = 'expiresAt' in request ? { ...rest, ...defined({ ttlMs }) } : rest
     const done = (response?: ClientResponse): void => {
       if (response?.ok && !step.dry) this.#note(step.key, response)
       then(response)
@@ -151,7 +152,9 @@ export class Client extends PlannedClient {
   ): { step: ClientStep; request: ClientRequest } | undefined {
     if (first.op === 'delete' || (first.op === 'put' && first.over !== undefined)) {
       const creator = code === 'REFUSED' ? details?.owner : undefined
-      return typeof creator === 'string' ? { step: { ...step, node: creator }, request: { ...first } } : undefined
+      return typeof creator === 'string'
+        ? { step: { ...step, node: creator }, request: { ...first } }
+        : undefined
     }
     if (first.op !== 'put') return undefined
     // The first request may still take effect, so this one has a tag of its own.
@@ -162,7 +165,10 @@ export class Client extends PlannedClient {
     return isTaken ? put('update') : undefined
   }
 
-  #put({ key, node, tag = '', padding, knowing, replaces, absent, ttlMs }: ClientStep, kind: PutKind): PutRequest {
+  #put(
+    { key, node, tag = '', padding, knowing, replaces, absent, ttlMs }: ClientStep,
+    kind: PutKind
+  ): PutRequest {
     const { program, quorum } = this.#planOf(key)
     const plain = padding === undefined ? tag : [tag, new Uint8Array(padding)]
     const state = program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }

@@ -278,6 +278,15 @@ export const MERGING: ReadonlySet<Program> = new Set([
 /** Programs whose default timer ticks beside the clients, and whose state any update overwrites (check/bystanders.ts). */
 export const TICKING: ReadonlySet<Program> = new Set(['idle', 'busy', 'merging'])
 
+/** Programs whose onGet changes the object or its `local`, so that they cannot be watched. */
+export const CHANGED_BY_GETS: ReadonlySet<Program> = new Set([
+  'counter',
+  'greeting',
+  'slow',
+  'census',
+  'once'
+])
+
 export const REHEARSED: Program = 'rehearsed'
 
 export const DIARY: Program = 'diary'
