@@ -17,7 +17,8 @@ import {
   isRetry,
   nextReceipt,
   type ObjectRecord,
-  plainStateOf
+  plainStateOf,
+  replacesUnseen
 } from '@halley/model'
 import { bucketPutStep } from './events/bucket.ts'
 import { withCatchUp } from './events/catch-up.ts'
@@ -57,12 +58,14 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
  *
  * They need it if they supersede values that the client's context does not cover. They also need it if a handler has run or the request has
  * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
- * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from. So may the entries of a topic.
+ * failed. A put without a context needs it even at a free key, because a second coordinator would replace whatever was written after the first.
+ * Events without a client may be repeated, because their edits supersede exactly what they were made from. So may the entries of a topic.
  */
 export function needsPermission({ request, record, outcomes }: EventFacts, edits: readonly Edit[]): boolean {
   if (isBackground(request)) return false
   if (isBucket(request.key) && conditionsOf(request) === undefined) return false
-  if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
+  const replaces = request.op === 'put' && replacesUnseen(request)
+  if (replaces || outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
   const unseen = values.filter(({ dot }) => !covers(context, dot))

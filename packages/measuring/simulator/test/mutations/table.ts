@@ -444,6 +444,13 @@ const OBJECTS: readonly Mutation[] = [
     replace: 'return context !== undefined && descends({}, context) && !descends(record.context, context)'
   },
   {
+    what: 'lets a put without a context take a free key without permission',
+    caughtBy: 'replaced-before-its-answer-arrived.txt',
+    file: 'dht/objects/src/next-step.ts',
+    find: "request.op === 'put' && replacesUnseen(request)",
+    replace: 'false'
+  },
+  {
     what: 'lets a put supersede what its client has not seen',
     caughtBy: 'asked-for-by-several-at-once.txt',
     file: 'dht/objects/src/events/put-edits.ts',
