@@ -44,6 +44,7 @@ interface Comet {
   '@halley.uncounted'<Result>(work: () => Result): Result
   '@halley.room'(method: string, key?: unknown, value?: unknown): unknown
   '@halley.replaceCaller'(caller: Caller): void
+  '@halley.privates'?(isHidden: boolean): boolean
   '@halley.request'(request: HttpRequest & { key: string; context: unknown }): void
   '@halley.abort'(context: unknown): void
 }

@@ -147,22 +147,31 @@ class Walk {
 
   #properties(shape: number, properties: number, count: number, depth: number): Value {
     const object: Record<string, Value> = {}
+    let empty: readonly string[] = []
     for (let index = 0; index < count; index++) {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26
       const atom = this.#word(shape + SHAPE.entries + 8 * index + 4)
       if (atom === DELETED) continue
-      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
-      setOwn(object, this.#name(atom), this.value(properties + 8 * index, depth))
+      // A hidden field of the state is not enumerable, and its key may be a symbol with its name (../guest/bootstrap/privates.js).
+      const isHidden = depth === 1 && (flags & ENUMERABLE_VALUE.mask) === 0
+      if (!isHidden && (flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
+      const at = properties + 8 * index
+      const name = this.#name(atom, isHidden)
+      const isEmpty = isHidden && this.#word(at + 4) === TYPE.undefined
+      if (isEmpty) empty = [...empty, name]
+      else if (isHidden) empty = empty.filter((other) => other !== name)
+      setOwn(object, name, isEmpty ? null : this.value(at, depth))
     }
+    for (const name of empty) delete object[name]
     return object
   }
 
   /** The property name that an atom stands for. An atom is QuickJS's id of an interned string. */
-  #name(atom: number): string {
+  #name(atom: number, mayBeSymbol: boolean): string {
     if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
     const text = this.#word(this.#atoms + 4 * atom)
     if (atom === 0 || text % 4 !== 0) throw UNUSUAL
-    if (this.#word(text + TEXT.hash) >>> 30 !== NAME) throw UNUSUAL
+    if (this.#word(text + TEXT.hash) >>> 30 !== NAME && !mayBeSymbol) throw UNUSUAL
     return this.#text(text)
   }
 

@@ -63,15 +63,18 @@ const MAX_INT32 = 0x7fffffff
 /** The allowance for work that does not count against a handler, in steps and in instructions: about a second. */
 const EXEMPT_STEPS = 200_000_000
 
+/** Enough to hide or restore the most private fields that a state can have (../guest/bootstrap/privates.js). */
+const STATE_INSTRUCTIONS = 50_000
+
 const OVERHEADS: Overheads = {
   input: {
-    instructions: 1_000,
+    instructions: STATE_INSTRUCTIONS,
     steps: INPUT.steps,
     stepsPerByte: INPUT.stepsPerByte,
     memoryBytes: MAX_INT32,
     stackBytes: 131_072
   },
-  outcome: { instructions: 200, steps: 450_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
+  outcome: { instructions: STATE_INSTRUCTIONS, steps: 450_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
   description: { instructions: 200_000, steps: 400_000, memoryBytes: 100_000, stackBytes: 131_072 },
   extraSteps: MAX_INT32
 }

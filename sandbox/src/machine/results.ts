@@ -17,12 +17,13 @@ import type { Running } from './chains.ts'
 import { invalidValue, NO_USAGE, valueFailure } from './failures.ts'
 import { joinMessages, NO_BYTES } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
-import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
+import { call, type Interpreter, type Pointer, release, serialise, thrownBy } from './interpreter.ts'
 import { checkedBytes, type Item, STATE, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
 import { refuseOversize } from './oversize.ts'
 import { refuse } from './problems.ts'
+import { describe } from './running.ts'
 
 /**
  * @param untouched whether the state is known to be unchanged
@@ -39,14 +40,22 @@ export function results(
   const { object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
-  const changed =
-    refused || untouched ? NO_BYTES : writer.state(call(interpreter, bootstrap.wrap, [state]), object)
+  const changed = refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, state), object)
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
   const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
   const part = partOf(decision, frame, changed.length > 0)
   part.stored = writer.stored
   part.localChanged = !refused && !hasSameFirstItem(event, rest)
   return part
+}
+
+/** The state in its stored form, as the only item of an array. @throws InvocationFailure if it has a name that only a private field may have */
+function wrapped(interpreter: Interpreter, meter: InvocationMeter, state: Pointer): Pointer {
+  const items = call(interpreter, interpreter.bootstrap.wrap, [state])
+  const thrown = thrownBy(interpreter, items)
+  if (thrown === 0) return items
+  meter.beginDescription()
+  throw new InvocationFailure(invalidValue(describe(interpreter, thrown).message))
 }
 
 /** The reply for a handler that has finished or is suspended, while the machine completes it. */

@@ -262,6 +262,7 @@ test('a class that is a single object upgrades in the same way', async () => {
 
 test('onUpgrade changes `this` without changing `previous`, also if the node supplies no copy', async () => {
   const members = `tags = []; #deep = {}
+    read() { return this.#deep }
     onUpgrade(previous) {
       this.tags.length = 0
       for (const tag of previous.tags) this.tags.push(tag.toLowerCase())
@@ -276,7 +277,8 @@ test('onUpgrade changes `this` without changing `previous`, also if the node sup
   )
   await shop.call('set')
   assert.equal(await shop.deploy(members), '')
-  assert.deepEqual(await shop.call('show'), { tags: ['a', 'b'], '#deep': [5n, 9] })
+  assert.deepEqual(await shop.call('show'), { tags: ['a', 'b'] })
+  assert.deepEqual(await shop.call('read'), [5n, 9])
 
   // `halley try` runs the upgrade like this.
   const url = `data:text/javascript,${encodeURIComponent(await shop.codeOf(members))}`

@@ -287,7 +287,7 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
   ['a: readonly (string | null)[]', [[[]], [['x', null]]], [['x'], [[1]]]],
   [
     '{ x }: { x: number; y?: boolean }',
-    [[{ x: 1 }], [{ x: 1, z: 1 }]],
+    [[{ x: 1 }], [{ x: 1, y: true }]],
     [[{}], [null], [[]], [{ x: 1, y: 1 }]]
   ],
   ['a: Tree', [[{ name: 'a', children: [{ name: 'b' }] }]], [[{}], [{ name: 'a', children: [{}] }]]],
@@ -325,8 +325,8 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
     ]
   ],
   ['a: Partial<Patch>', [[{}], [{ next: { name: 'x' } }]], [[1], [{ next: { name: 1 } }]]],
-  ["a: Pick<Note, 'title'>", [[{ title: 'x', at: 1 }]], [[{}]]],
-  ["a: Omit<Note, 'title'>", [[{}], [{ title: 1 }]], [[{ at: 1 }]]],
+  ["a: Pick<Note, 'title'>", [[{ title: 'x' }]], [[{}]]],
+  ["a: Omit<Note, 'title'>", [[{}]], [[{ at: 1 }]]],
   ['a: Partial<string>, b: Omit<Note, keyof Far>', [['x', {}]], []]
 ]
 

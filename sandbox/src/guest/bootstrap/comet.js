@@ -19,7 +19,7 @@ import { cacheMethods, uncounted } from './cache.js'
 import { callMethods, reads } from './calls.js'
 import { caller, coordinatesOf, impure, key, pure, replaceCaller } from './event.js'
 import { hash, remaining, time, verify } from './host.js'
-import { nodeID, nodeIP } from './object.js'
+import { nodeID, nodeIP, switchPrivates } from './object.js'
 import { replyMethods } from './replies.js'
 import { row, rowsWithin } from './rows.js'
 import { httpMethods, messageMethods } from './sends.js'
@@ -87,6 +87,7 @@ const api = {
   [Symbol.for('halley.uncounted')]: uncounted,
   [Symbol.for('halley.room')]: (method, key, value) => row(['room.' + method, '', key, value]),
   [Symbol.for('halley.replaceCaller')]: replaceCaller,
+  [Symbol.for('halley.privates')]: switchPrivates,
   log(...parts) {
     let line = ''
     for (let index = 0; index < parts.length; index++)

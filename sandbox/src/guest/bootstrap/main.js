@@ -13,23 +13,35 @@ import { describe, stackAtTrap } from './errors.js'
 import { callerPrototype, forgetEvent, noLocal, prepare } from './event.js'
 import { forgetDraws, loaded, provide } from './globals.js'
 import { guardComparison, guardFormats } from './locales.js'
-import { adopt, bind, forgetState, hasProgress, inherited, receive, showProgress, strict } from './object.js'
+import {
+  adopt,
+  bind,
+  forgetState,
+  hasProgress,
+  inherited,
+  receive,
+  self,
+  showProgress,
+  strict
+} from './object.js'
+import { hidden, hideAgain, withPrivates } from './privates.js'
 import { answered, forgetAnswer } from './replies.js'
 import { examine } from './values.js'
 
 /** The event's output, apart from the state. A class's hidden record of its migrations is hidden again, after `wrap`. @param {unknown} reply */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
+  if (hidden !== undefined && hidden.length > 0) hideAgain(self, hidden)
   const local = world.local === noLocal ? {} : world.local
   return reply === undefined && answered !== undefined
     ? [local, reply, actions, answered]
     : [local, reply, actions]
 }
 
-/** The state, ready to be serialised, including the hidden record of a class's migrations (object.js). @param {unknown} state */
+/** The state, ready to be serialised, including private fields and the hidden record of a class's migrations (object.js). @param {unknown} state */
 const wrap = (state) => {
   if (hasProgress) showProgress(true)
-  return [state]
+  return [hidden === undefined ? state : withPrivates(/** @type {typeof self} */ (state), self, hidden)]
 }
 
 const endEvent = () => {

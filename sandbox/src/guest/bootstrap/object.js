@@ -5,6 +5,7 @@ import {
   create,
   define,
   deleteProperty,
+  Failure,
   getOwnPropertyDescriptor,
   getPrototypeOf,
   hasOwn,
@@ -17,6 +18,7 @@ import {
   tryToDefine
 } from './built-ins.js'
 import { hasReadLocales } from './locales.js'
+import { declarePrivates, hidden, hidePrivates, PROGRESS, showPrivates } from './privates.js'
 
 /** @typedef {Record<PropertyKey, unknown>} Fields */
 
@@ -24,6 +26,8 @@ import { hasReadLocales } from './locales.js'
 const PROTOTYPE = /** @type {PropertyKey} */ (Symbol.for('halley.prototype'))
 /** A compiled class has this key if it asks for the stricter rules (see `strict`). */
 const STRICT = /** @type {PropertyKey} */ (Symbol.for('halley.strict'))
+/** A compiled class lists its private fields under this key (privates.js). */
+const PRIVATES = /** @type {PropertyKey} */ (Symbol.for('halley.privates'))
 
 /** The prototype of a compiled class. Undefined for any other object. @type {Fields | undefined} */
 export let inherited
@@ -39,6 +43,27 @@ let bound
 export let nodeID
 /** @type {string | undefined} */
 export let nodeIP
+
+// `Object.assign(this, changes)` must not let a caller's data replace the methods. So they are read-only, which makes the assignment of a field with the
+// same name fail, and `this` refuses `__proto__`.
+const READ_ONLY = { __proto__: null, writable: false }
+const setProto = /** @type {Function} */ (getOwnPropertyDescriptor(objectPrototype, '__proto__')?.set)
+tryToDefine(objectPrototype, '__proto__', {
+  set(prototype) {
+    if (this === self) throw new Failure('__proto__ cannot be the name of a field', 'VALUE_INVALID')
+    apply(setProto, this, [prototype])
+  }
+})
+
+/** @param {Fields} prototype of a class */
+const protectMethods = (prototype) => {
+  for (let at = prototype; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
+    const names = ownKeys(at)
+    for (let index = 0; index < names.length; index++)
+      if (typeof getOwnPropertyDescriptor(at, names[index])?.value === 'function')
+        tryToDefine(at, names[index], READ_ONLY)
+  }
+}
 
 /**
  * Splits the default export. Returns `[[data, names of handlers], the default export, ...handlers]`, or `[[an error message]]`.
@@ -65,6 +90,7 @@ export const adopt = (namespace) => {
     if (typeof name === 'symbol') {
       if (name === PROTOTYPE) inherited = /** @type {Fields} */ (object[name])
       if (name === STRICT) strict = true
+      if (name === PRIVATES) declarePrivates(/** @type {string[]} */ (object[name]))
       continue
     }
     const property = getOwnPropertyDescriptor(object, name)
@@ -73,13 +99,14 @@ export const adopt = (namespace) => {
     const { value } = property
     if (typeof value !== 'function') define(data, name, value, true, true)
     else {
-      define(methods, name, value, false, true)
+      define(methods, name, value, false, false)
       if (apply(startsWith, name, ['on']) || name === 'selectReplicas') {
         define(handlers, handlers.length, name, true, true)
         define(found, found.length, value, true, true)
       }
     }
   }
+  if (typeof inherited === 'object') protectMethods(inherited)
   if (hasReadLocales && ((inherited ?? object).onMerge || object.onValidate))
     return [
       [
@@ -103,8 +130,7 @@ export const bind = (object) => {
   return bound
 }
 
-/** The progress of a class's migrations (MIGRATIONS_FIELD in the model). It is enumerable only while the state is serialised. */
-const PROGRESS = '#halley:migrations'
+/** Whether the state has the field PROGRESS. It is enumerable only while the state is serialised. */
 export let hasProgress = false
 
 /** Shows or hides the field PROGRESS. It keeps its position, so a call that only reads leaves the same bytes. @param {boolean} enumerable */
@@ -118,9 +144,18 @@ export const receive = (object) => {
   setPrototypeOf(self, typeof inherited === 'object' ? inherited : methods)
   hasProgress = inherited !== undefined && hasOwn(self, PROGRESS)
   if (hasProgress) showProgress(false)
+  hidePrivates(self)
   nodeID = object[1]
   nodeIP = object[2]
   return self
+}
+
+/** Lets the adapter of a class work on the stored form of `this`. Returns whether the fields were hidden. @param {boolean} isHidden */
+export const switchPrivates = (isHidden) => {
+  const wasHidden = hidden !== undefined
+  showPrivates(self)
+  if (isHidden) hidePrivates(self)
+  return wasHidden
 }
 
 /** Empties `this` after an event. Closures in `comet.cached` may refer to it, so it takes the next state too, unless it is frozen or sealed. */

@@ -18,7 +18,7 @@ const { get: getFromMap, set: setInMap } = Map.prototype
 let watches = new Map()
 /** The containers with written keys. @type {Watch[]} */
 let written = []
-/** The fields that are accessors. @type {[record: Fields, name: string, watch: Watch][]} */
+/** The fields that are accessors. @type {[record: Fields, key: string, watch: Watch, name: string][]} */
 let trapped = []
 
 /** @param {Watch | undefined} watch @param {unknown} key */
@@ -60,14 +60,15 @@ const GET = method(
   }
 )
 
-/** @param {Fields} record @param {string} name @param {Watch} ofRecord */
-const trap = (record, name, ofRecord) => {
-  let value = record[name]
+/** @param {Fields} record @param {string} key @param {Watch} ofRecord @param {string} name */
+const trap = (record, key, ofRecord, name) => {
+  let value = record[key]
   const set = (/** @type {unknown} */ assigned) => {
     value = assigned
     note(ofRecord, name)
   }
-  if (Reflect.defineProperty(record, name, { get: () => value, set })) trapped.push([record, name, ofRecord])
+  if (Reflect.defineProperty(record, key, { get: () => value, set }))
+    trapped.push([record, key, ofRecord, name])
 }
 
 /** @param {FieldDeclaration} declaration */
@@ -86,9 +87,12 @@ const watch = (part, declaration, parent, key) => {
   }
   const record = /** @type {Fields} */ (part)
   for (const name in fields) {
-    if (!Object.hasOwn(record, name)) continue
-    if (fields[name].type === 'latest') trap(record, name, own)
-    else watch(record[name], fields[name], own, name)
+    // A private field is under a symbol (../bootstrap/privates.js).
+    const isHidden = name[0] === '#' && Object.hasOwn(record, Symbol.for(name))
+    const at = /** @type {string} */ (isHidden ? Symbol.for(name) : name)
+    if (!Object.hasOwn(record, at)) continue
+    if (fields[name].type === 'latest') trap(record, at, own, name)
+    else watch(record[at], fields[name], own, name)
   }
 }
 
@@ -107,7 +111,7 @@ const untrap = () => {
 export const whileUnwatched = (task) => {
   const fields = untrap()
   const result = task()
-  for (let at = 0; at < fields.length; at++) trap(fields[at][0], fields[at][1], fields[at][2])
+  for (let at = 0; at < fields.length; at++) trap(fields[at][0], fields[at][1], fields[at][2], fields[at][3])
   return result
 }
 

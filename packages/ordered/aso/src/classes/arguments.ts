@@ -1,21 +1,16 @@
 // Generates the code that checks a method's arguments against its declared parameters.
 //
 // There is no type checker, so a type is followed only through the author's files (types.ts). Whatever cannot be read there, such as a
-// generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
+// generic or conditional type, accepts every value: a check must not refuse what the compiler accepts. The exception is a property that
+// an object's type lacks, which `Object.assign(this, changes)` would store.
 //
 // In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are in ../guest/checks.js.
 
-import type {
-  Function as FunctionNode,
-  Node,
-  TSEnumDeclaration,
-  TSTypeElement,
-  TSTypeReference
-} from '@babel/types'
+import type { Function as FunctionNode, Node, TSEnumDeclaration, TSTypeReference } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
-import { keyOf } from '../syntax/tree.ts'
 import { Conversions } from './conversions.ts'
+import { annotationOf, type ObjectType, ObjectTypes, type Property } from './object-types.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** The test that every value passes. */
@@ -37,18 +32,22 @@ const PRIMITIVES: Partial<Record<Node['type'], string>> = {
 export class ArgumentChecks {
   /** The declarations that the entries call: one function for each named type. */
   readonly #functions: string[] = []
-  readonly #functionNames = new Map<Node, string>()
+  /** By the numbers of the types that a function tests. */
+  readonly #functionNames = new Map<string, string>()
+  readonly #numbers = new Map<Node, number>()
+  readonly #objectTypes: ObjectTypes
   readonly #names: TypeNames
   readonly #conversions: Conversions
 
   constructor(names: TypeNames) {
     this.#names = names
+    this.#objectTypes = new ObjectTypes(names)
     this.#conversions = new Conversions(names, this.#functions, (type, scope) => this.#test(type, 'v', scope))
   }
 
   /** The imports and declarations that the entries so far need. */
   get source(): string {
-    return `import { fromJson, isTable, uncounted } from 'halley:guest/checks.js'
+    return `import { fromJson, isTable, lacksOthers, uncounted } from 'halley:guest/checks.js'
       import { isRecord } from 'halley:guest/state.js'
       ${this.#functions.join('\n')}`
   }
@@ -58,9 +57,16 @@ export class ArgumentChecks {
    * `check` returns the index of the first argument with a wrong type. For `book(seat: number)`:
    *
    *   [["seat: number"], 1, 1, (a) => { if (!(typeof a[0] === 'number')) return 0; }]
+   *
+   * @param firstChecked the arguments before this one come from Halley, and not from the caller
    */
-  entryOf(method: FunctionNode, { module, node }: { readonly module: Module; readonly node: Node }): string {
-    const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)] }
+  entryOf(
+    name: string,
+    method: FunctionNode,
+    { module, node }: { readonly module: Module; readonly node: Node },
+    firstChecked = 0
+  ): string {
+    const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)], self: node }
     const parameters = method.params
       .filter((one) => one.type !== 'Identifier' || one.name !== 'this')
       .map((one) => parameterOf(one, module))
@@ -73,7 +79,7 @@ export class ArgumentChecks {
     const checks = parameters.map(({ type, isRest }, index) => {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
       const fits = this.#test(type, value, scope)
-      if (fits === ANY) return ''
+      if (fits === ANY || index < firstChecked) return ''
       const convert = this.#conversions.of(type, scope)
       const converting = isRest
         ? `a.splice(${index}, a.length, ...${convert}(${value}))`
@@ -87,8 +93,10 @@ export class ArgumentChecks {
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const tests = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
     // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take fewer instructions than that wrapper would.
-    const check = /\w\(/.test(tests) ? `uncounted(${tests})` : tests
-    return `[${JSON.stringify(parameters.map(({ text }) => text))}, ${fewest}, ${most}, ${check}]`
+    const texts = parameters.map(({ text }) => text)
+    const label = JSON.stringify(`${name}(${texts.join(', ')})`)
+    const check = /\w\(/.test(tests) ? `uncounted(${tests}, ${label})` : tests
+    return `[${JSON.stringify(texts)}, ${fewest}, ${most}, ${check}]`
   }
 
   /** An expression that is true if `value` has the type. */
@@ -110,17 +118,19 @@ export class ArgumentChecks {
         return type.operator === 'readonly' ? test(type.typeAnnotation) : ANY
       case 'TSUnionType':
         return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
-      case 'TSIntersectionType': {
-        // In `string & { brand: 'id' }` the object exists only for the compiler.
-        const others = type.types.filter((one) => !this.#names.alternatives(one, scope).every(isObjectType))
-        return all((others.length > 0 ? others : type.types).map(test))
-      }
+      case 'TSIntersectionType':
+        return this.#intersection(
+          type.types.map((node) => ({ node, scope })),
+          value
+        )
       case 'TSArrayType':
         return all([`Array.isArray(${value})`, this.#every(value, type.elementType, scope)])
       case 'TSTupleType':
         return this.#tuple(type.elementTypes, value, scope)
       case 'TSTypeLiteral':
-        return this.#members(type.members, value, scope)
+        return type.members.length === 0 ? ANY : this.#object([{ node: type, scope }], value)
+      case 'TSThisType':
+        return this.#object([{ node: type, scope }], value)
       case 'TSTypeReference':
         return this.#reference(type, value, scope)
       default:
@@ -151,28 +161,42 @@ export class ArgumentChecks {
     return all([isArray, `${value}.length <= ${elements.length}`, ...tests])
   }
 
-  #members(members: readonly TSTypeElement[], value: string, scope: Scope): string {
-    if (members.length === 0) return ANY
-    // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise walk the whole value before it looks at
-    // its tag, which takes exponential time.
-    const mayRecurse = (member: TSTypeElement): number =>
-      Number(
-        !this.#names
-          .alternatives(typeOfMember(member), scope)
-          .every(({ node }) => node.type in PRIMITIVES || node.type === 'TSLiteralType')
-      )
-    const ordered = members.toSorted((a, b) => mayRecurse(a) - mayRecurse(b))
-    return all([`isRecord(${value})`, ...ordered.map((member) => this.#member(member, value, scope))])
+  /** The test of a value that has all of these types. */
+  #intersection(types: readonly Scoped[], value: string): string {
+    const [only] = types
+    if (types.length <= 1) return only ? this.#test(only.node, value, only.scope) : ANY
+    // In `string & { brand: 'id' }` the object exists only for the compiler.
+    const others = types.filter(({ node, scope }) => this.#names.alternatives(node, scope).some(isNoRecord))
+    if (others.length === 0) return this.#object(types, value)
+    return all(others.map(({ node, scope }) => this.#test(node, value, scope)))
   }
 
-  #member(member: TSTypeElement, value: string, scope: Scope): string {
-    const type = typeOfMember(member)
-    if (member.type === 'TSIndexSignature') return this.#every(`Object.values(${value})`, type, scope)
-    const name = member.type === 'TSPropertySignature' ? keyOf(member) : undefined
-    const isOptional = 'optional' in member && member.optional === true
-    return name === undefined
-      ? ANY
-      : this.#optional(type, isOptional, `${value}[${JSON.stringify(name)}]`, scope)
+  /** The test of an object that has all of these types, and no property that they lack. */
+  #object(types: readonly Scoped[], value: string): string {
+    const alternatives = this.#objectTypes.ofAll(types)
+    // A type of which nothing is known may be an array, or no object at all.
+    const isUnknown = ({ properties, values, isOpen }: ObjectType) =>
+      isOpen && properties.size + values.length === 0
+    if (alternatives.some(isUnknown)) return ANY
+    return this.#call(types, value, () =>
+      alternatives.map((one) => `(${this.#properties(one)})`).join(' || ')
+    )
+  }
+
+  #properties({ properties, values, isOpen }: ObjectType): string {
+    // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise walk the whole value before it looks at
+    // its tag, which takes exponential time.
+    const mayRecurse = ({ types }: Property): number =>
+      Number(!types.every(({ node, scope }) => this.#names.alternatives(node, scope).every(isPrimitive)))
+    const ordered = [...properties].sort(([, a], [, b]) => mayRecurse(a) - mayRecurse(b))
+    const tests = ordered.map(([key, { types, isOptional }]) => {
+      const value = `v[${JSON.stringify(key)}]`
+      const test = this.#intersection(types, value)
+      return isOptional && test !== ANY ? `(${value} === undefined || ${test})` : test
+    })
+    const ofValues = values.map(({ node, scope }) => this.#every('Object.values(v)', node, scope))
+    const closed = isOpen ? ANY : `lacksOthers(v, ${JSON.stringify([...properties.keys()])})`
+    return all(['isRecord(v)', ...tests, ...ofValues, closed])
   }
 
   #reference(type: TSTypeReference, value: string, scope: Scope): string {
@@ -187,18 +211,20 @@ export class ArgumentChecks {
       case 'ReadonlyArray':
         return all([`Array.isArray(${value})`, this.#every(value, first, scope)])
       case 'Record': {
-        // With a fixed set of keys, further properties may have any type.
+        if (this.#objectTypes.keysOf(first, scope)) return this.#object([{ node: type, scope }], value)
         const isOpen = first !== undefined && first.type in PRIMITIVES
         const values = isOpen ? this.#every(`Object.values(${value})`, second, scope) : ANY
         // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes Map, Set and Date.
         return values === ANY ? `isRecord(${value})` : `isTable(${value}) && ${values}`
       }
       case 'Readonly':
+      case 'NonNullable':
         return this.#test(first, value, scope)
+      case 'Required':
       case 'Partial':
       case 'Pick':
       case 'Omit':
-        return this.#call(type, value, () => this.#mapped(name, first, second, scope))
+        return this.#object([{ node: type, scope }], value)
       case 'Uint8Array':
       case 'Date':
         return `${value} instanceof ${name}`
@@ -217,73 +243,39 @@ export class ArgumentChecks {
     }
   }
 
-  /** Partial, Pick and Omit of an object type whose members are all known. */
-  #mapped(name: string, of: Node | undefined, keys: Node | undefined, scope: Scope): string {
-    const members = this.#membersOf(this.#names.alternatives(of, scope))
-    const listedKeys = this.#names.alternatives(keys, scope).map(stringOfLiteral)
-    if (members === undefined || listedKeys.includes(undefined)) return ANY
-    const tests = members.map(({ node, scope }) => {
-      const key = node.type === 'TSPropertySignature' ? keyOf(node) : undefined
-      if (key === undefined) return ANY
-      // Pick keeps the listed keys, and Omit the others. Partial lists none, so it keeps all.
-      const isKept = name === 'Pick' ? listedKeys.includes(key) : !listedKeys.includes(key)
-      if (!isKept) return ANY
-      const member = name === 'Partial' ? ({ ...node, optional: true } as TSTypeElement) : node
-      return this.#member(member, 'v', scope)
-    })
-    return all(['isRecord(v)', ...tests])
-  }
-
-  /** The members of an object type, including inherited ones. Undefined unless `found` is a single object type whose bases are all known. */
-  #membersOf(found: readonly Scoped[], seen: readonly Node[] = []): Scoped<TSTypeElement>[] | undefined {
-    const [only] = found
-    if (only === undefined || found.length > 1 || seen.includes(only.node)) return undefined
-    const { node, scope } = only
-    if (node.type === 'TSTypeLiteral') return node.members.map((member) => ({ node: member, scope }))
-    if (node.type !== 'TSInterfaceDeclaration') return undefined
-    const members = node.body.body.map((member) => ({ node: member, scope }))
-    for (const { expression } of node.extends ?? []) {
-      const inherited = this.#membersOf(this.#names.declarationsOf(expression, scope), [...seen, node])
-      if (inherited === undefined) return undefined
-      members.push(...inherited)
-    }
-    return members
-  }
-
   /** Calls the function that tests `v`, which is generated once. A type needs one if it may be recursive. */
-  #call(type: Node, value: string, test: () => string): string {
-    let name = this.#functionNames.get(type)
+  #call(types: readonly Scoped[], value: string, test: () => string): string {
+    const key = types.map(({ node }) => this.#numbers.getOrInsert(node, this.#numbers.size)).join()
+    let name = this.#functionNames.get(key)
     if (name === undefined) {
       name = `isType${this.#functionNames.size}`
-      this.#functionNames.set(type, name)
+      this.#functionNames.set(key, name)
       this.#functions.push(`const ${name} = (v) => ${test()};`)
     }
     return `${name}(${value})`
   }
 
-  /** The test of a type that has a name. An interface or an enum may have several declarations. */
+  /** The test of a type that has a name. The declarations of an enum each add values, and those of an interface each add properties. */
   #namedType(declarations: readonly Scoped[], value: string): string {
-    const tests = declarations.map((one) => this.#call(one.node, value, () => this.#declarationBody(one)))
-    // The declarations of an enum each add values, and those of an interface each add members.
-    return declarations[0]?.node.type === 'TSEnumDeclaration' ? `(${tests.join(' || ')})` : all(tests)
-  }
-
-  /** The test of `v` against one declaration. */
-  #declarationBody({ node, scope }: Scoped): string {
-    if (node.type === 'TSTypeAliasDeclaration') return this.#test(node.typeAnnotation, 'v', scope)
-    if (node.type === 'TSEnumDeclaration') return enumTest(node, scope.module)
-    if (node.type !== 'TSInterfaceDeclaration') return ANY
-    const bases = (node.extends ?? []).map(({ expression }) => this.#names.declarationsOf(expression, scope))
-    // An unknown base may be an array.
-    if (bases.some((found) => found.length === 0) && node.body.body.length === 0) return ANY
-    return all([this.#namedType(bases.flat(), 'v'), this.#members(node.body.body, 'v', scope)])
+    const tests = declarations.flatMap((one) => {
+      const { node, scope } = one
+      if (node.type === 'TSEnumDeclaration')
+        return this.#call([one], value, () => enumTest(node, scope.module))
+      if (node.type !== 'TSTypeAliasDeclaration') return []
+      return this.#call([one], value, () => this.#test(node.typeAnnotation, 'v', scope))
+    })
+    if (tests.length > 0) return `(${tests.join(' || ')})`
+    // Like `{}`, an empty interface accepts every value.
+    const isEmpty = this.#objectTypes
+      .ofAll(declarations)
+      .every(({ properties, isOpen }) => !isOpen && properties.size === 0)
+    return isEmpty ? ANY : this.#object(declarations, value)
   }
 }
 
 function parameterOf(node: Node, module: Module) {
   const target = node.type === 'AssignmentPattern' ? node.left : node
-  const annotation = 'typeAnnotation' in target ? target.typeAnnotation : undefined
-  const declared = annotation?.type === 'TSTypeAnnotation' ? annotation.typeAnnotation : undefined
+  const declared = annotationOf(target)
   const initial = node.type === 'AssignmentPattern' && node.right.type in PRIMITIVES ? node.right : undefined
   return {
     text: module.textOf(node),
@@ -292,10 +284,6 @@ function parameterOf(node: Node, module: Module) {
     isOptional: node.type === 'AssignmentPattern' || ('optional' in node && node.optional === true),
     isRest: node.type === 'RestElement'
   }
-}
-
-function typeOfMember(member: TSTypeElement): Node | undefined {
-  return 'typeAnnotation' in member ? member.typeAnnotation?.typeAnnotation : undefined
 }
 
 function all(tests: readonly string[]): string {
@@ -316,12 +304,14 @@ function enumTest({ body: { members } }: TSEnumDeclaration, module: Module): str
   return values.every(isFlag) ? "typeof v === 'number'" : `${JSON.stringify(values)}.includes(v)`
 }
 
-function stringOfLiteral({ node }: Scoped): string | undefined {
-  return node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral'
-    ? node.literal.value
-    : undefined
+function isPrimitive({ node: { type } }: Scoped): boolean {
+  return type in PRIMITIVES || type === 'TSLiteralType'
 }
 
-function isObjectType({ node: { type } }: Scoped): boolean {
-  return type === 'TSTypeLiteral' || type === 'TSInterfaceDeclaration'
+/** Whether the type is known to describe something else than an object with properties. */
+function isNoRecord(type: Scoped): boolean {
+  const { node, scope } = type
+  if (node.type === 'TSTypeReference')
+    return /^(?:Date|Uint8Array|(?:Readonly)?(?:Array|Map|Set))$/.test(scope.module.textOf(node.typeName))
+  return isPrimitive(type) || /^TS(?:Null|Array|Tuple|TemplateLiteral|TypeOperator|Enum)/.test(node.type)
 }

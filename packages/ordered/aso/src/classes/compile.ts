@@ -17,6 +17,7 @@ import { declaredIndexes, isAlwaysWritable } from './indexes.ts'
 import { checkInitialValues } from './initial-values.ts'
 import { markVerdicts } from './joins.ts'
 import { declaredLimits } from './limits.ts'
+import { markOperators } from './operators.ts'
 import { changesPrevious } from './previous.ts'
 import { TypeNames } from './types.ts'
 import { publicMethods } from './visibility.ts'
@@ -47,19 +48,21 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   if (isRoom) markVerdicts(chain, edits)
   const crdtFields = crdtFieldsIn(chain)
   moveInitialisers(crdtFields, edits)
-  for (const [{ path }, text] of edits) sources.rewritten.set(path, text)
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources)
   await warnOfUnstorableFields(chain, names, sources)
   const checks = new ArgumentChecks(names)
   const tableOf = async (isStatic: boolean): Promise<string> => {
     const entries = (await publicMethods(chain, sources, isStatic)).map(
-      ({ name, method, declarer }) => `${JSON.stringify(name)}: ${checks.entryOf(method, declarer)}`
+      ({ name, method, declarer }) =>
+        `${JSON.stringify(name)}: ${checks.entryOf(name, method, declarer, isRoom && name === 'onJoin' ? 1 : 0)}`
     )
     return `{ __proto__: null, ${entries.join(', ')} }`
   }
   const name = exported.module.nameOfClass(exported.node) ?? exported.module.defaultName
   const indexes = declaredIndexes(chain, names)
+  if (indexes !== undefined) await markOperators(chain, sources, edits)
+  for (const [{ path }, text] of edits) sources.rewritten.set(path, text)
   const fields = { ...declaredFields(chain), ...(changesPrevious(chain) && { isShared: true }) }
   const adapted = (methods: string) =>
     `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(fields)})`

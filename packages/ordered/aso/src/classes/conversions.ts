@@ -6,6 +6,7 @@
 
 import type { Node } from '@babel/types'
 import { keyOf } from '../syntax/tree.ts'
+import { fieldsOf } from './object-types.ts'
 import type { Scope, Scoped, TypeNames } from './types.ts'
 
 /** A type within another one, and its place in a value: the value itself, all of its items or properties, or one of them. */
@@ -90,18 +91,33 @@ export class Conversions {
         return members(node.members)
       case 'TSInterfaceDeclaration': {
         if (derived.includes(node)) return []
-        const bases = (node.extends ?? []).flatMap((one) => this.#names.declarationsOf(one.expression, scope))
+        const bases = (node.extends ?? []).flatMap((one): Scoped[] => {
+          const declared = this.#names.declarationsOf(one.expression, scope)
+          return declared.length > 0 ? declared : [{ node: one, scope }]
+        })
         return [
           ...bases.flatMap((base) => this.#partsOf(base, [...derived, node])),
           ...members(node.body.body)
         ]
       }
+      case 'TSThisType':
+        return part(scope.self, 'same')
+      case 'ClassDeclaration':
+      case 'ClassExpression': {
+        if (derived.includes(node)) return []
+        const bases = node.superClass ? this.#names.declarationsOf(node.superClass, scope) : []
+        return [
+          ...bases.flatMap((base) => this.#partsOf(base, [...derived, node])),
+          ...fieldsOf(node).flatMap(({ name, type }) => part(type, { key: name }))
+        ]
+      }
+      case 'TSInterfaceHeritage':
       case 'TSTypeReference': {
         const name = globalName({ node, scope })
         const [first, second] = node.typeArguments?.params ?? []
         if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return part(first, 'all')
         if (name === 'Record') return part(second, 'all')
-        return /^(?:Readonly|Partial|Pick|Omit)$/.test(name) ? part(first, 'same') : []
+        return /^(?:Readonly|NonNullable|Required|Partial|Pick|Omit)$/.test(name) ? part(first, 'same') : []
       }
       default:
         return []
@@ -115,6 +131,8 @@ function kindOf(type: Scoped): string | undefined {
 
 /** Empty unless the type refers to a name that the file does not import. */
 function globalName({ node, scope: { module } }: Scoped): string {
-  const name = node.type === 'TSTypeReference' ? module.textOf(node.typeName) : ''
+  const named =
+    node.type === 'TSTypeReference' ? node.typeName : node.type === 'TSInterfaceHeritage' && node.expression
+  const name = named ? module.textOf(named) : ''
   return module.imported(name) === undefined ? name : ''
 }

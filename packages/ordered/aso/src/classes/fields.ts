@@ -1,7 +1,7 @@
 // Rewrites the fields of an author's class so that they can be stored as an object's state, or refuses them.
 //
-// An instance's state is loaded from storage and not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in
-// their names: `this.#count` turns into `this['#count']`. Other classes keep their private members.
+// An instance's state is loaded from storage and not made by the constructor, so it cannot have private members. They become members whose keys are
+// symbols: `this.#count` turns into `this[__private_count]` (../guest/privates.js). Other classes keep their private members.
 
 import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
 import MagicString from 'magic-string'
@@ -9,6 +9,10 @@ import type { Module } from '../bundle/module.ts'
 import { nameOf } from '../syntax/scopes.ts'
 import { childrenOf, descendantsOf, fieldOf, keyOf, withoutTypes } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
+
+const KEY = '__private_'
+const DECLARE = '__declarePrivate'
+const IMPORT = `\nimport { declarePrivate as ${DECLARE} } from 'halley:guest/privates.js'`
 
 const STORABLE_CLASSES = new Set(['Array', 'Object', 'Uint8Array', 'Date', 'Map', 'Set'])
 
@@ -41,11 +45,14 @@ export function hasMore({ body }: Class): boolean {
 }
 
 /** What the source shows about the fields, for upgrades (../guest/upgrade.js). */
-export function declaredFields(chain: readonly Declared[]): { optional: string[]; initialised: string[] } {
+export function declaredFields(chain: readonly Declared[]) {
   const initialised = initialValuesIn(chain).flatMap(({ name, value }) =>
     isUndefined(value) ? [] : (name ?? [])
   )
-  return { optional: optionalFields(chain), initialised: [...new Set(initialised)] }
+  const privates = membersIn(chain).flatMap(({ member }) =>
+    member.type === 'ClassPrivateProperty' && !member.static ? `#${member.key.id.name}` : []
+  )
+  return { optional: optionalFields(chain), initialised: [...new Set(initialised)], privates }
 }
 
 /** The initialisers of the fields, and the assignments that a constructor always runs. */
@@ -105,7 +112,15 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     for (const name of names) taken.add(name)
     const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))
     rename(node.body, names, text)
+    // Without a semicolon, a computed key would continue the field on the line before.
+    for (const { start } of members) text.appendLeft(start ?? 0, ';')
+    const fields = members.filter(({ type }) => type === 'ClassPrivateProperty').map(({ key }) => key.id.name)
+    const keys = [...names].map((name) => `${KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`)
+    text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
+    // The sandbox knows by a real private field that it must not store another instance of this class inside the state.
+    if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${KEY};`)
   }
+  for (const text of edits.values()) text.append(IMPORT)
   return edits
 }
 
@@ -119,9 +134,9 @@ function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void
   for (const child of childrenOf(node)) {
     if (child.type === 'PrivateName' && names.has(child.id.name)) {
       const [start, end] = [child.start ?? 0, child.end ?? 0]
-      const quoted = JSON.stringify(`#${child.id.name}`)
+      const key = KEY + child.id.name
       const isAccess = node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
-      text.update(start, end, isAccess ? `[${quoted}]` : quoted)
+      text.update(start, end, node.type === 'BinaryExpression' ? key : `[${key}]`)
       const dot = text.original.lastIndexOf('.', start)
       if (isAccess && !('optional' in node && node.optional)) text.remove(dot, dot + 1)
     } else if (child.type === 'ClassDeclaration' || child.type === 'ClassExpression') {

@@ -10,6 +10,8 @@ export interface Scope {
   readonly module: Module
   /** The type parameters, which hide the file's types of the same name. */
   readonly generics: readonly string[]
+  /** The class that the type `this` stands for. */
+  readonly self?: Node
 }
 
 export interface Scoped<T extends Node = Node> {

@@ -36,9 +36,34 @@ export const fromJson = {
   }
 }
 
+/** The last property that `lacksOthers` has refused. @type {string | undefined} */
+let unknownProperty
+/** While this is set, `lacksOthers` passes every object. */
+let allowsOthers = false
+
+/** Whether an object has no properties besides these. @param {object} value @param {string[]} names */
+export const lacksOthers = (value, names) => {
+  for (const name in value)
+    if (!names.includes(name) && !allowsOthers) {
+      unknownProperty = name
+      return false
+    }
+  return true
+}
+
 /**
- * Gives a check that walks through its arguments an allowance of its own.
- * @type {<Result>(check: (args: unknown[]) => Result) => (args: unknown[]) => Result}
+ * Gives a check that walks through its arguments an allowance of its own. If only a property that their types lack is wrong, it throws an error with
+ * that name.
+ * @type {(check: (args: unknown[]) => number | undefined, method: string) => typeof check}
  */
-export const uncounted = (check) => (args) =>
-  globalThis.comet[Symbol.for('halley.uncounted')](() => check(args))
+export const uncounted = (check, method) => (args) =>
+  globalThis.comet[Symbol.for('halley.uncounted')](() => {
+    const wrong = check(args)
+    if (wrong === undefined || unknownProperty === undefined) return wrong
+    allowsOthers = true
+    const otherwise = check(args)
+    allowsOthers = false
+    if (otherwise !== undefined) return otherwise
+    const message = `${method} was called with the property ${JSON.stringify(unknownProperty.slice(0, 64))}, which the type of argument ${wrong + 1} lacks; leave it out, or add it to the type`
+    throw Object.assign(new Error(message), { code: 'ARGUMENTS_INVALID' })
+  })

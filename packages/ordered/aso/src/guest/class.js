@@ -9,8 +9,9 @@
 // public method a signature (../classes/arguments.ts), which this file reads by index:
 //
 //   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
-/** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
+/** @import { AuthorClass, DeclaredFields, Handlers, Method, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
+import { hidePrivateFields, mergeHandlerOf, showPrivateFields } from './privates.js'
 import {
   afterHook,
   checkedResult,
@@ -27,7 +28,7 @@ const refuse = (code, message) => {
   throw Object.assign(new Error(message), { code })
 }
 
-/** A method that returns `this` does not reveal the fields that were `#private`. @param {unknown} result @param {State} state */
+/** A method that returns `this` replies with its public fields, also in a sandbox that hides none. @param {unknown} result @param {State} state */
 const shown = (result, state) =>
   result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result
 
@@ -75,11 +76,13 @@ function stateHandlersOf(Class, declared) {
   return {
     /** @this {State} @param {Caller} caller */
     onPut(caller) {
+      showPrivateFields()
       replaceFields(this, constructFields(Class))
       const fields = Object.keys(this)
       // A new instance has no rows to migrate, so MIGRATIONS_FIELD marks all migrations as done. Without migrations this does nothing, and `adapt` is absent.
       migrating.created(this)
       if (!own.onPut) return
+      hidePrivateFields()
       if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])
       return afterHook(own.onPut.call(this, caller), (result) => {
         const returned = checkedResult(Class, 'onPut', result, this, { fields, optional })
@@ -167,6 +170,8 @@ export function adapt(Class, name, methods, fields) {
     [Symbol.for('halley.prototype')]: own,
     // The sandbox then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
     [Symbol.for('halley.strict')]: true,
+    // The sandbox hides these fields, and any others whose names begin with `#` (privates.js).
+    [Symbol.for('halley.privates')]: fields.privates ?? [],
     ...stateHandlersOf(Class, fields),
     onGet(caller) {
       const call = caller.payload
@@ -204,8 +209,9 @@ export function adapt(Class, name, methods, fields) {
     }
   }
   if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
-  if (!ordered) object.onMerge = keepEarliestWrite
-  for (const handler of ['onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas'])
+  if (!ordered || own.onMerge)
+    object.onMerge = mergeHandlerOf(own.onMerge ?? /** @type {Method} */ (keepEarliestWrite))
+  for (const handler of ['onDelete', 'onTimer', 'onAnswer', 'selectReplicas'])
     if (own[handler]) object[handler] = own[handler]
   migrationHooksOf(Class).adapt?.(object, own, ordered)
   return object

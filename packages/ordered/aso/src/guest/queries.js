@@ -30,19 +30,47 @@ const lacksValue = (wanted) => {
   return 'in' in wanted && [wanted.in].flat().includes(undefined)
 }
 
+/** @param {string} why */
+const misfit = (why) => coded('REQUEST_INVALID', `the query does not fit the index: ${why}`)
+
+const QUERY_OPERATORS = ['gt', 'gte', 'lt', 'lte', 'prefix', 'in', 'not']
+
+/** Whether the author's source spells this operator of the object (../classes/operators.ts). @param {object} object @param {string} operator */
+const isSpelled = (object, operator) => Symbol.for(`halley.operator.${operator}`) in object
+
+/** Refuses an object in place of a value, unless it is a condition that the author has written. @param {string} field @param {unknown} wanted */
+const checkSpelled = (field, wanted) => {
+  if (typeof wanted !== 'object' || wanted === null || wanted instanceof Date || Array.isArray(wanted)) return
+  const used = QUERY_OPERATORS.filter((operator) => operator in wanted)
+  const foreign = used.find((operator) => !isSpelled(wanted, operator))
+  if (foreign !== undefined)
+    throw misfit(
+      `${field} has the operator "${foreign}" from data; an operator counts only where the class's source spells it, as in { ${foreign}: range.${foreign} }`
+    )
+  if (used.length === 0 && !isSpelled(wanted, 'range'))
+    throw misfit(
+      `${field} is an object without any of ${QUERY_OPERATORS.join(', ')}; give it a value, or bounds such as { gte: from }, which may be undefined`
+    )
+  if ('not' in wanted) checkSpelled(field, wanted.not)
+}
+
 /**
- * The node would not see what is undefined, and a caller without a user would get everybody's entries.
+ * The node would not see what is undefined, and a caller without a user would get everybody's entries. Nor can it tell who has written an operator.
  * @param {object | undefined} conditions @param {string} option
  */
-const checkDefined = (conditions, option) => {
-  /** @param {string} why */
-  const misfit = (why) => coded('REQUEST_INVALID', `the query does not fit the index: ${why}`)
+const checkConditions = (conditions, option) => {
   if (typeof conditions === 'function')
     throw misfit(`"${option}" takes conditions such as { status: 'open' }, and no function`)
   for (const [field, wanted] of Object.entries(conditions ?? {}))
-    if (field === 'or' && Array.isArray(wanted)) for (const one of wanted) checkDefined(one, option)
-    else if (lacksValue(wanted))
+    if (field === 'or' && Array.isArray(wanted)) {
+      if (!isSpelled(conditions ?? {}, 'or'))
+        throw misfit(
+          `"or" comes from data; an operator counts only where the class's source spells it, as in { or: [...] }`
+        )
+      for (const one of wanted) checkConditions(one, option)
+    } else if (lacksValue(wanted))
       throw misfit(`${field} is undefined in "${option}"; give it a value, or null, or leave it out`)
+    else checkSpelled(field, wanted)
 }
 
 /** @type {(kind: 'query' | 'count', ...query: Parameters<Query>) => Promise<unknown>} */
@@ -62,8 +90,8 @@ const ask = (kind, Class, index, range = {}) => {
       `there is no index ${String(index).slice(0, 64)}; the class has ${Object.keys(running.definitions).join(', ')}`
     )
   if (running.needs.length > 0) throw new Error('the caller is hidden')
-  checkDefined(range?.where, 'where')
-  checkDefined(range?.filter, 'filter')
+  checkConditions(range?.where, 'where')
+  checkConditions(range?.filter, 'filter')
   return globalThis.comet.get(kind, undefined, { index, range })
 }
 

@@ -1,6 +1,7 @@
 // Builds and replaces the state of an instance, for the handlers that create, update (class.js) and upgrade it (upgrade.js).
 /** @import { AuthorClass, MigrationHooks, State } from './types.js' */
 import { MIGRATION_TIMER, MIGRATIONS_FIELD, WARNING_PREFIX } from './host.js'
+import { storedFormOf } from './privates.js'
 
 /** @param {unknown} value @returns {value is State} */
 export const isRecord = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
@@ -48,7 +49,7 @@ export const classMentions = (Class, text) =>
 
 /** Runs the constructor, and returns the fields. @param {AuthorClass} Class */
 export const constructFields = (Class) => {
-  const fields = new Class()
+  const fields = storedFormOf(new Class())
   for (const [field, value] of Object.entries(fields))
     if (
       isRecord(value) &&

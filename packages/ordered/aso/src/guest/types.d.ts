@@ -30,6 +30,8 @@ export interface DeclaredFields {
   optional: string[]
   /** These get an initial value. A stored class may not tell. */
   initialised?: string[]
+  /** The `#private` ones. */
+  privates?: string[]
   /** Whether onUpgrade relies on `this` and `previous` sharing their objects (../classes/previous.ts). */
   isShared?: boolean
 }

@@ -15,6 +15,13 @@
 /** @import { AuthorClass, DeclaredFields, State } from './types.js' */
 import { MIGRATIONS_FIELD, TRIAL_PAYLOAD } from './host.js'
 import {
+  keyOfMember,
+  linkPrivateFields,
+  privateMethodNames,
+  showPrivateFields,
+  veilPrivateFields
+} from './privates.js'
+import {
   afterHook,
   checkedResult,
   classMentions,
@@ -52,8 +59,9 @@ const instanceHasRows = () => {
 
 /** The method or accessor of this name. @param {AuthorClass} Class @param {string} name */
 const classMember = (Class, name) => {
+  const key = keyOfMember(name)
   for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
-    if (Object.hasOwn(at, name) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, name)
+    if (Object.hasOwn(at, key) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, key)
 }
 
 /**
@@ -80,7 +88,7 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   const empty = []
   for (const field of Object.keys(fields))
     if (!valued.includes(field)) (fields[field] === undefined ? empty : valued).push(field)
-  const setters = []
+  const setters = privateMethodNames().filter((name) => classMember(Class, name)?.set)
   for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
     for (const name of Object.getOwnPropertyNames(at)) if (classMember(Class, name)?.set) setters.push(name)
   const hasOnUpgrade = !!(Class.prototype.onUpgrade ?? migrationHooksOf(Class).adapt)
@@ -100,7 +108,7 @@ const findHidingFields = (Class, state, { fields, renamed }) => {
     if (member?.set) {
       const value = state[name]
       delete state[name]
-      state[name] = value
+      state[keyOfMember(name)] = value
     } else if (member) hiding.push(name)
   }
   return hiding
@@ -171,6 +179,8 @@ export const upgradeHandlerOf = (Class, declared) => {
       if (Object.hasOwn(state, from)) defineField(state, to, state[from])
       else delete state[to]
 
+    linkPrivateFields(state)
+    if (isRecord(previous)) linkPrivateFields(previous)
     const hiding = findHidingFields(Class, state, plan)
     /** @type {PropertyKey[]} */
     const read = []
@@ -182,11 +192,12 @@ export const upgradeHandlerOf = (Class, declared) => {
     // The proxy records which fields onUpgrade reads. A hiding field that it has read counts as migrated.
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
 
-    return afterHook(own.onUpgrade?.call(state, given, caller), (result) => {
+    const complete = veilPrivateFields(state)
+    return afterHook(own.onUpgrade?.call(state, given, caller), (answer) => {
+      const result = complete(answer === given ? previous : answer)
       if (result === null) return null
       const known = { fields, optional: declared.optional.concat(added) }
-      const returned =
-        checkedResult(Class, 'onUpgrade', result === given ? previous : result, state, known) ?? state
+      const returned = checkedResult(Class, 'onUpgrade', result, state, known) ?? state
       const next = Object.isExtensible(returned) ? returned : { ...returned }
       for (const [from] of renamed) delete next[from]
       for (const name of hiding.filter((name) => Object.hasOwn(next, name)))
@@ -199,6 +210,7 @@ export const upgradeHandlerOf = (Class, declared) => {
 
   /** @this {State} @param {State} previous @param {Caller} [caller] */
   function onUpgrade(previous, caller) {
+    showPrivateFields()
     const payload = caller?.payload
     if (caller && payload !== undefined) delete caller.payload
     if (payload === TRIAL_PAYLOAD) return answerTrial(Class, declared, this)

@@ -38,8 +38,8 @@ export async function compileWorkflow(sources: Sources): Promise<CompiledWorkflo
   const names = new TypeNames()
   await names.read(module, sources)
   const checks = new ArgumentChecks(names)
-  const checked = checks.entryOf(node, { module, node })
   const name = module.defaultName
+  const checked = checks.entryOf(name, node, { module, node })
   const exports = `{ rules: '${RULES_NAME}', ...exported }`
   const entry = `import * as exported from 'halley:main'
     ${checks.source}

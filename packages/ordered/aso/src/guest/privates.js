@@ -1,0 +1,100 @@
+// The `#private` members of an author's class. The compiler turns `this.#role` into `this[key]` (../classes/fields.ts), and the key is a symbol, so a
+// caller can neither name nor list it. A stored state has the field as '#role', and the sandbox converts (sandbox/src/guest/bootstrap/privates.js).
+/** @import { Method, State } from './types.js' */
+import { MIGRATIONS_FIELD } from './host.js'
+
+/** Absent in a sandbox that does not convert. The keys are then the stored names. */
+const switchOfSandbox = () => globalThis.comet?.[Symbol.for('halley.privates')]
+
+/** @type {Map<string, symbol>} */
+const privateFieldKeys = /* @__PURE__ */ new Map()
+/** @type {Map<string, symbol>} */
+const privateMethodKeys = /* @__PURE__ */ new Map()
+
+/** @param {string} name such as '#role' @param {boolean} isField */
+export const declarePrivate = (name, isField) => {
+  if (!switchOfSandbox()) return name
+  const key = isField ? Symbol.for(name) : Symbol(name)
+  const keys = isField ? privateFieldKeys : privateMethodKeys
+  keys.set(name, key)
+  return key
+}
+
+/** The key of the method or accessor of this name. @param {string} name */
+export const keyOfMember = (name) => /** @type {string} */ (privateMethodKeys.get(name) ?? name)
+
+/** The names of the private methods and accessors. */
+export const privateMethodNames = () => [...privateMethodKeys.keys()]
+
+/** Whether the sandbox hides the fields of this bundle. It does not for one that reaches them by name. */
+let wasHidden = false
+
+/** Gives `this` its stored form. */
+export const showPrivateFields = () => {
+  wasHidden = switchOfSandbox()?.(false) === true
+}
+
+export const hidePrivateFields = () => switchOfSandbox()?.(true)
+
+/** An instance that its constructor has made, in the form of a stored state. @param {State} instance */
+export const storedFormOf = (instance) => {
+  const made = [...privateFieldKeys].filter(([, key]) =>
+    Object.prototype.propertyIsEnumerable.call(instance, key)
+  )
+  if (made.length === 0) return instance
+  const fields = made.map(([name, key]) => [name, Reflect.get(instance, key)])
+  return /** @type {State} */ (Object.fromEntries([...Object.entries(instance), ...fields]))
+}
+
+/** Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade. @param {State} state */
+export const linkPrivateFields = (state) => {
+  for (const [name, key] of privateFieldKeys) {
+    /** @param {unknown} value */
+    const set = (value) => {
+      state[name] = value
+    }
+    Reflect.defineProperty(state, key, { get: () => state[name], set, configurable: true })
+  }
+}
+
+/**
+ * Prepares `this`, in its stored form, for onUpgrade or onMerge. They may copy private fields from stored states by name, as with
+ * `Object.assign(this, previous)`, so the fields keep their names, and are only not enumerable.
+ * Returns a function for the end of the hook, which completes its result: an object in place of `this` keeps the private fields that it lacks.
+ * @param {State} state
+ * @returns {(result: unknown) => unknown}
+ */
+export const veilPrivateFields = (state) => {
+  const stored = Object.keys(state).filter((name) => name[0] === '#' && name !== MIGRATIONS_FIELD)
+  const names = wasHidden ? [...new Set([...stored, ...privateFieldKeys.keys()])] : []
+  for (const name of names)
+    Reflect.defineProperty(state, name, { enumerable: false, writable: true, configurable: true })
+  linkPrivateFields(state)
+  const absent = names.filter((name) => !stored.includes(name))
+  return (result) => {
+    for (const name of names.filter((name) => Object.hasOwn(state, name)))
+      if (state[name] === undefined && absent.includes(name)) Reflect.deleteProperty(state, name)
+      else Reflect.defineProperty(state, name, { enumerable: true })
+    if (typeof result !== 'object' || result === null || Array.isArray(result) || result === state)
+      return result
+    const given = storedFormOf(/** @type {State} */ (result))
+    const kept = names.filter((name) => Object.hasOwn(state, name) && !Object.hasOwn(given, name))
+    if (kept.length === 0) return given
+    return { ...given, ...Object.fromEntries(kept.map((name) => [name, state[name]])) }
+  }
+}
+
+/** The onMerge of the object that runs a class. @param {Method} onMerge the author's */
+export const mergeHandlerOf = (onMerge) =>
+  /** @this {State} @param {{ state: State }[]} siblings @param {unknown[]} rest */
+  function (siblings, ...rest) {
+    showPrivateFields()
+    for (const { state } of siblings) {
+      linkPrivateFields(state)
+      // A field that a sibling lacks stays absent if the hook picks that sibling.
+      for (const name of privateFieldKeys.keys()) if (!Object.hasOwn(state, name)) state[name] = undefined
+    }
+    const complete = veilPrivateFields(this)
+    const result = onMerge.call(this, siblings, ...rest)
+    return result instanceof Promise ? result.then(complete) : complete(result)
+  }

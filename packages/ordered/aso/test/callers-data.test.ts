@@ -1,0 +1,158 @@
+// A caller's data stays data: it reaches no private field, replaces no method, and adds no property that a type lacks.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { Value } from '@halley/sandbox'
+import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
+
+const USER = `export default class User {
+  #password = 'sesame'
+  name = ''
+  #role = 'guest'
+  #later
+  #promote() { this.#role = 'admin' }
+  views() {
+    const names = []
+    for (const name in this) names.push(name)
+    return [{ ...this }, Object.entries(this), names, JSON.stringify(this), structuredClone(this), Object.assign({}, this), this]
+  }
+  rename(name) { this.name = name; this.#later = 1; return { user: this } }
+  read(name) { return typeof this[name] }
+  edit(changes) { Object.assign(this, changes) }
+  role() { return [this.#role, #role in this, #role in {}] }
+  promote() { this.#promote() }
+  onUpdate(incoming) { return { ...this, ...incoming } }
+}`
+const STORED = { '#password': 'sesame', name: 'Ann', '#role': 'guest' }
+
+async function userIn(t: TestContext, file = 'user.js') {
+  const code = await bundled(t, { [file]: USER })
+  return Object.assign(await instanceOf(code), { code, state: STORED as Value })
+}
+
+for (const file of ['user.js', 'user.ts'])
+  test(`no copy or listing of this shows a private field, in ${file}`, async (t) => {
+    const user = await userIn(t, file)
+    const shown = { name: 'Ann' }
+    const views = [shown, [['name', 'Ann']], ['name'], '{"name":"Ann"}', shown, shown, shown]
+    assert.deepEqual(await user.call('views'), views)
+    for (const name of ['#role', '#promote']) assert.equal(await user.call('read', name), 'undefined')
+    assert.deepEqual(await user.call('rename', 'Bo'), { user: { name: 'Bo' } })
+    assert.deepEqual(
+      Object.entries(user.state as object),
+      Object.entries({ ...STORED, name: 'Bo', '#later': 1 })
+    )
+  })
+
+test('a private field is stored under its name, and a read leaves the state unchanged', async (t) => {
+  const user = await userIn(t)
+  assert.deepEqual((await instanceOf(user.code)).state, { ...STORED, name: '' })
+  // From its second use on, a state has an image, and is compared in the heap.
+  for (let times = 0; times < 5; times++)
+    assert.equal(succeeded(await user.attempt('role')).stateChanged, false)
+  await user.call('promote')
+  assert.deepEqual(await user.call('role'), ['admin', true, false])
+})
+
+test('a private field that the class no longer declares stays stored and hidden', async (t) => {
+  const user = await userIn(t)
+  user.state = { ...STORED, '#old': 'secret' }
+  assert.deepEqual(await user.call('rename', 'Bo'), { user: { name: 'Bo' } })
+  assert.deepEqual(user.state, { ...STORED, '#old': 'secret', name: 'Bo', '#later': 1 })
+})
+
+test('data cannot set a private field, a method or the prototype', async (t) => {
+  const user = await userIn(t)
+  for (const name of [
+    '#role',
+    '#later',
+    '#future',
+    '#promote',
+    'role',
+    'onUpdate',
+    'constructor',
+    '__proto__'
+  ]) {
+    const { message } = failed(await user.attempt('edit', Object.fromEntries([[name, { is: 'admin' }]])))
+    assert.ok(message.includes(name), message)
+  }
+})
+
+test('an object that onUpdate returns keeps the private fields, and cannot set them', async (t) => {
+  const { code } = await userIn(t)
+  const update = (incoming: Value) => run(code, { type: 'update', incoming }, STORED)
+  assert.deepEqual(succeeded(await update({ name: 'Bo' })).state, { ...STORED, name: 'Bo' })
+  assert.match(failed(await update({ '#role': 'admin' })).message, /"#role" cannot be stored/)
+})
+
+test('data cannot replace a method of a single object', async () => {
+  const code = 'export default { check() {}, onUpdate(incoming) { Object.assign(this, incoming) } }'
+  assert.match(failed(await run(code, { type: 'update', incoming: { check: 1 } })).message, /check/)
+})
+
+test('onPut, onUpgrade and onMerge reach private fields, and their copies of this lack them', async (t) => {
+  const code = await bundled(t, {
+    'best.js': `export default class Best {
+      #score = 0; #pin = 7; seen = []
+      onPut() { this.#score = 1; return { ...this, seen: Object.keys(this) } }
+      onUpgrade(previous) { this.#score = previous.#score + previous['#pin']; return { ...this, seen: Object.keys(this) } }
+      onMerge(siblings) {
+        Object.assign(this, siblings[0].state)
+        this.#score = Math.max(...siblings.map(({ state }) => state.#score))
+        return { ...this, seen: Object.keys(this) }
+      }
+    }`
+  })
+  const stateOf = (score: number, pin: number) => ({ '#score': score, '#pin': pin, seen: ['seen'] })
+  assert.deepEqual((await instanceOf(code)).state, stateOf(1, 7))
+  assert.deepEqual(
+    succeeded(await run(code, { type: 'upgrade', incoming: stateOf(2, 3) })).state,
+    stateOf(5, 3)
+  )
+  const siblings = [stateOf(1, 1), stateOf(9, 2)].map((state, at) => ({
+    state,
+    version: `${at}`,
+    writtenAt: at
+  }))
+  assert.deepEqual(
+    succeeded(await run(code, { type: 'merge', siblings }, stateOf(9, 2))).state,
+    stateOf(9, 1)
+  )
+})
+
+test('an argument with a property that its type lacks is refused, by that name', async (t) => {
+  const cases: [type: string, fitting: Value, wrong?: Value][] = [
+    ['{ name?: string }', { name: 'a' }],
+    ['{ inner: Named }', { inner: { name: 'a' } }, { inner: { name: 'a', extra: 1 } }],
+    ['Named[]', [{ name: 'a' }], [{ name: 'a' }, { name: 'a', extra: 1 }]],
+    ['Aged', { name: 'a', age: 1 }],
+    ['Named & { age: number }', { name: 'a', age: 1 }],
+    ["Named & ({ kind: 'a' } | { kind: 'b'; extra: number })", { name: 'a', kind: 'a' }],
+    ['{ at: { x: number } } & { at: { y: number } }', { at: { x: 1, y: 2 } }],
+    ['Partial<Aged>', { age: 1 }],
+    ["Partial<Omit<Aged & { extra: number }, 'extra'>>", { age: 1 }],
+    ["Pick<Unknown, 'name'>", { name: 'a' }],
+    ['Nameless', { age: 1 }],
+    ["Record<'a' | 'b', number>", { a: 1, b: 2 }],
+    ['Record<string, Named>', { any: { name: 'a' } }, { any: { name: 'a', extra: 1 } }],
+    ['Partial<Typed>', { title: 'a', due: '2026-01-31' }],
+    ['Partial<this>', { title: 'a' }],
+    ['Tree', { children: [{ children: [] }] }, { children: [{ children: [], extra: 1 }] }]
+  ]
+  const open = ['Record<string, number>', '{ [key: string]: number }', 'Partial<Named> & Unknown', 'object']
+  const methods = [...cases.map(([type]) => type), ...open].map((type, at) => `m${at}(value: ${type}) {}`)
+  const code = await bundled(t, {
+    'typed.ts': `import type { Named } from './named.ts'
+      interface Aged extends Named { age: number }
+      interface Nameless extends Omit<Aged, 'name'> {}
+      type Tree = { children: Tree[] }
+      export default class Typed { title = ''; due?: Date; private extra = 0; ${methods.join('\n')} }`,
+    'named.ts': 'export interface Named { name: string }'
+  })
+  const typed = await instanceOf(code)
+  for (const [at, [type, fitting, wrong = { ...(fitting as object), extra: 1 }]] of cases.entries()) {
+    await typed.call(`m${at}`, fitting)
+    const error = failed(await typed.attempt(`m${at}`, wrong))
+    assert.match(error.message, /ARGUMENTS_INVALID.*the property "extra"/, type)
+  }
+  for (const at of open.keys()) await typed.call(`m${cases.length + at}`, { extra: 1 })
+})
