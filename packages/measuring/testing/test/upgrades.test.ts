@@ -322,18 +322,18 @@ test('onMerge changes `this` without changing the siblings', async () => {
   assert.deepEqual((await first.get('tags', { payload: ['list'] })).value, [0, 1])
 })
 
-test('an object that a handler returns replaces the state, unless the class uses nothing in it', async () => {
+test('an object that a handler returns replaces the state, unless it lacks a field with data', async () => {
   const edits: [members: string, expected: Value | RegExp][] = [
     ['onUpgrade() { return { migrated: 0 } }', /onUpgrade returned an object without the field balance/],
     ['async onUpgrade() { return { migrated: 1 } }', /without the field balance/],
     ['onUpgrade() { return this.balance = 8 }', /onUpgrade returned a number/],
     ['onUpgrade() { return [] }', /onUpgrade returned an array/],
-    ['cents = 0; onUpgrade() { delete this.balance; return { migrated: 0 } }', /without the field/],
-    ['n = 0; onUpgrade({ balance }) { return { balance: balance * 2 } }', { balance: 14 }],
-    ['onUpgrade() { return { balance: undefined } }', {}],
+    ['onUpgrade() { return { balance: 1 } }', /without the field note/],
+    ['onUpgrade({ cents }) { this.balance = cents }', /left undefined in the field balance/],
+    ['#n = 0; onUpgrade({ cents }) { this.#n = cents }', /left undefined in the field #n/],
+    ['n = 0; onUpgrade({ balance }) { delete this.note; return { balance: balance * 2 } }', { balance: 14 }],
     ['n = 0; onUpgrade() { return { balance: 3, n: 0 } }', { balance: 3, n: 0 }],
-    ['n = 0; async onUpgrade() { return { n: 1 } }', { n: 1 }],
-    ['n = 0; onUpgrade({ n }) { return { m: n } } get() { return this.m }', { m: 1 }]
+    ['n = 0; onUpgrade({ gone }) { this.note = gone }', { balance: 3, n: 0 }]
   ]
   await using shop = await start(`balance = 0; note?: string = 'a'; set() { this.balance = 7 }`)
   await shop.deploy('')
@@ -348,20 +348,18 @@ test('an object that a handler returns replaces the state, unless the class uses
 
   const { ordered } = shop.node
   const put = async (members: string) => ordered.put('single', { code: await shop.codeOf(members) })
-  await assert.rejects(
-    put('onPut() { return { user: 1 } }'),
-    /onPut returned an object without the field balance/
-  )
+  await assert.rejects(put('onPut() { return { user: 1 } }'), /without the property balance/)
   await assert.rejects(put('onPut() { return false }'), /onPut returned a boolean/)
-  await put(
-    'onPut() { return { balance: 1 } } onUpdate(incoming) { return incoming.isOdd ? { ok: true } : { ...incoming } }'
-  )
-  await assert.rejects(
-    ordered.put('single', { value: { isOdd: true } }),
-    /onUpdate returned an object without the field balance/
-  )
-  await ordered.put('single', { value: { other: 2 } })
-  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { other: 2 })
+  for (const field of ['owner', '#owner'])
+    await assert.rejects(
+      put(`${field} = ''; onPut({ user }) { this.${field} = user }`),
+      new RegExp(`onPut left undefined in the field ${field}`)
+    )
+  await put('onPut({ user }) { this.note = user } onUpdate(incoming) { return { ...incoming } }')
+  const send = (value: Value) => ordered.put('single', { value, update: true })
+  await assert.rejects(send({ ok: true }), /onUpdate returned an object without the property balance/)
+  await send({ balance: 2 })
+  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { balance: 2 })
 })
 
 test('two fields that differ only in their visibility get their own values back', async () => {

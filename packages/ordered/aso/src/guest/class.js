@@ -11,9 +11,10 @@
 //   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
 /** @import { AuthorClass, DeclaredFields, Handlers, Method, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
-import { hidePrivateFields, mergeHandlerOf, showPrivateFields } from './privates.js'
+import { hidePrivateFields, mergeHandlerOf, showPrivateFields, storedFormOf } from './privates.js'
 import {
   afterHook,
+  checkDefined,
   checkedResult,
   constructFields,
   hideProgress,
@@ -70,7 +71,6 @@ function readSenders(Class, name, methods, ordered) {
 
 /** The handlers that create, replace and upgrade the state. @param {AuthorClass} Class @param {DeclaredFields} declared */
 function stateHandlersOf(Class, declared) {
-  const { optional, initialised = [] } = declared
   const own = Class.prototype
   const migrating = migrationHooksOf(Class)
   return {
@@ -78,14 +78,17 @@ function stateHandlersOf(Class, declared) {
     onPut(caller) {
       showPrivateFields()
       replaceFields(this, constructFields(Class))
-      const fields = Object.keys(this)
       // A new instance has no rows to migrate, so MIGRATIONS_FIELD marks all migrations as done. Without migrations this does nothing, and `adapt` is absent.
       migrating.created(this)
       if (!own.onPut) return
+      const valued = Object.keys(this).filter(
+        (name) => this[name] !== undefined && !declared.optional.includes(name)
+      )
       hidePrivateFields()
       if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])
       return afterHook(own.onPut.call(this, caller), (result) => {
-        const returned = checkedResult(Class, 'onPut', result, this, { fields, optional })
+        const returned = checkedResult('onPut', result)
+        if (returned !== null) checkDefined('onPut', storedFormOf(returned ?? this), valued)
         if (returned === null || !migrating.adapt) return returned
         // The progress of the migrations is hidden, or gone if the hook has replaced the state.
         const state = { ...(returned ?? this) }
@@ -95,11 +98,7 @@ function stateHandlersOf(Class, declared) {
     },
     /** @this {State} @param {object | null} incoming @param {Caller} caller */
     onUpdate(incoming, caller) {
-      if (!own.onUpdate) return null
-      const known = { fields: initialised, optional, incoming: incoming ?? {} }
-      return afterHook(own.onUpdate.call(this, incoming, caller), (result) =>
-        result === incoming ? result : checkedResult(Class, 'onUpdate', result, this, known)
-      )
+      return own.onUpdate ? own.onUpdate.call(this, incoming, caller) : null
     },
     onUpgrade: upgradeHandlerOf(Class, declared)
   }

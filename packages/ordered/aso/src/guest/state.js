@@ -63,41 +63,23 @@ export const constructFields = (Class) => {
   return fields
 }
 
-/**
- * Checks what a hook has returned. An object replaces the state, and may leave out fields to clear them. But if the class uses none of its
- * properties, and no put has sent them, it is the result of a helper, and would wipe the instance.
- * @param {AuthorClass} Class @param {string} hook @param {unknown} result @param {State} state
- * @param {object} known
- * @param {string[]} known.fields all fields of the class
- * @param {string[]} known.optional those that the result may lack without a warning
- * @param {object} [known.incoming] what a put has sent
- */
-export const checkedResult = (Class, hook, result, state, { fields, optional, incoming = {} }) => {
-  if (result === undefined || result === null || result === state)
-    return /** @type {State | undefined} */ (result)
-  if (!isRecord(result))
-    throw invalidState(
-      `${hook} returned ${Array.isArray(result) ? 'an array' : 'a ' + typeof result}, which cannot be the new state; return nothing to store this, or null to refuse`
-    )
-  const held = fields.filter((field) => Object.hasOwn(state, field) && state[field] !== undefined)
-  const missing = held.filter((field) => !Object.hasOwn(result, field))
-  const names = Object.keys(result)
-  /** @param {string} name */
-  const isUsed = (name) =>
-    fields.includes(name) ||
-    Object.hasOwn(state, name) ||
-    Object.hasOwn(incoming, name) ||
-    classMentions(Class, 'this.' + name)
-  if (missing.length > 0 && names.length > 0 && !names.some(isUsed))
-    throw invalidState(
-      `${hook} returned an object without the field ${missing[0]} or any other, and it would replace the whole state; return nothing to store this`
-    )
-  const field = missing.find((field) => !optional.includes(field))
-  if (field !== undefined)
-    logWarning(
-      `${hook} returned an object without the field ${field}, which is now cleared; return nothing to keep all fields, or return the field as undefined to clear it`
-    )
-  return result
+/** What a hook has returned, if it can be the state or a decision. @param {string} hook @param {unknown} result */
+export const checkedResult = (hook, result) => {
+  if (result === undefined || result === null || isRecord(result)) return result
+  throw invalidState(
+    `${hook} returned ${Array.isArray(result) ? 'an array' : 'a ' + typeof result}, which cannot be the new state; return nothing to store this, or null to refuse`
+  )
+}
+
+/** @param {string} hook @param {State} state @param {string[]} valued the fields that must not be undefined */
+export const checkDefined = (hook, state, valued) => {
+  const field = valued.find((field) => Object.hasOwn(state, field) && state[field] === undefined)
+  if (field === undefined) return
+  const cause =
+    hook === 'onPut' ? 'a caller who has not signed has no user' : 'it runs again at each later deploy'
+  throw invalidState(
+    `${hook} left undefined in the field ${field}, which has an initial value; check the value before you assign it (${cause}), or declare the field as optional`
+  )
 }
 
 /** @param {AuthorClass} Class @returns {MigrationHooks} */

@@ -23,6 +23,7 @@ import {
 } from './privates.js'
 import {
   afterHook,
+  checkDefined,
   checkedResult,
   classMentions,
   constructFields,
@@ -156,6 +157,20 @@ const checkReturningFields = (state, initial, { lost, converted = [], unkept = [
       )
 }
 
+/**
+ * An object that onUpgrade returns replaces the state, so it needs each declared field that has data.
+ * @param {DeclaredFields} declared @param {State} state @param {State} returned @param {UpgradePlan} plan
+ */
+const checkKeptFields = ({ initialised }, state, returned, { fields, added }) => {
+  const held = fields.filter((field) => !added.includes(field) && Object.hasOwn(state, field))
+  const lost = held.find((field) => !Object.hasOwn(returned, field) && state[field] !== undefined)
+  if (lost === undefined) return
+  const message = `onUpgrade returned an object without the field ${lost}, and it replaces the whole state; assign to or delete from this, and return nothing`
+  // Only stored bundles lack `initialised`. Their instances have to stay usable without a deploy.
+  if (initialised === undefined) logWarning(message)
+  else throw invalidState(message)
+}
+
 /** @param {AuthorClass} Class @param {DeclaredFields} declared */
 export const upgradeHandlerOf = (Class, declared) => {
   const own = Class.prototype
@@ -163,7 +178,7 @@ export const upgradeHandlerOf = (Class, declared) => {
 
   /** @param {State} state @param {State} initial @param {State} previous @param {UpgradePlan} plan @param {Caller} [caller] */
   const upgrade = (state, initial, previous, plan, caller) => {
-    const { fields, added, renamed } = plan
+    const { added, renamed } = plan
     const progress = previous?.[MIGRATIONS_FIELD]
     if (progress) hideProgress(previous, progress)
     // onUpgrade must see the previous state unchanged while it changes its own, unless it relies on sharing. Copying here costs instructions,
@@ -196,8 +211,13 @@ export const upgradeHandlerOf = (Class, declared) => {
     return afterHook(own.onUpgrade?.call(state, given, caller), (answer) => {
       const result = complete(answer === given ? previous : answer)
       if (result === null) return null
-      const known = { fields, optional: declared.optional.concat(added) }
-      const returned = checkedResult(Class, 'onUpgrade', result, state, known) ?? state
+      const returned = checkedResult('onUpgrade', result) ?? state
+      checkKeptFields(declared, state, returned, plan)
+      const valued = (declared.initialised ?? []).filter(
+        (field) =>
+          !declared.optional.includes(field) && (!added.includes(field) || initial[field] !== undefined)
+      )
+      checkDefined('onUpgrade', returned, valued)
       const next = Object.isExtensible(returned) ? returned : { ...returned }
       for (const [from] of renamed) delete next[from]
       for (const name of hiding.filter((name) => Object.hasOwn(next, name)))
