@@ -216,7 +216,8 @@ export class Heap {
       const value = this.word(object + OBJECT.properties) + 8 * slot
       const kind = this.flagsAt(object, slot) & NOT_A_VALUE
       const at = kind === ACCESSOR ? this.word(value) : this.objectAt(kind === 0 ? value : 0)
-      if (at !== 0) methods.push({ at, isConstructor: this.#isKey(object, slot, 'constructor') })
+      if (at !== 0 && !this.isContainer(at))
+        methods.push({ at, isConstructor: this.#isKey(object, slot, 'constructor') })
     }
     return methods
   }

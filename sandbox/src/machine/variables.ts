@@ -57,7 +57,9 @@ interface Block {
 export class Variables {
   readonly #interpreter: Interpreter
   readonly #blocks: ReadonlyMap<number, Block>
-  readonly #numbers: Int32Array
+  /** The dirty marks that cover these blocks, and the number of the block that the first mark belongs to. */
+  readonly #marks: Buffer
+  readonly #first: number
   /** The memory that it takes in a cache. */
   readonly bytes: number
 
@@ -69,29 +71,35 @@ export class Variables {
     const { holders, blocks } = new Walk(interpreter, code, self)
     this.#interpreter = interpreter
     this.#blocks = blocks
-    this.#numbers = Int32Array.from(blocks.keys())
+    const numbers = Int32Array.from(blocks.keys()).sort()
+    this.#first = (numbers[0] ?? 1) - 1
+    const count = (numbers.at(-1) ?? -1) - this.#first + 1
+    this.#marks = Buffer.from(interpreter.instance.memory.buffer, MARKS.table + this.#first, count)
     this.bytes = BYTES.holder * holders.length + BYTES.block * blocks.size
   }
 
   /** Adds to `before` the holders whose words have changed since the heap was last restored. */
   suspects(before: Suspects): Suspects {
-    const { memory, view } = this.#interpreter.instance
-    const numbers = this.#numbers
-    let found: Set<Holder> | undefined
-    for (let index = 0; index < numbers.length; index++) {
-      const number = numbers[index]!
+    const marks = this.#marks
+    const found: Holder[] = []
+    for (let at = marks.indexOf(1); at >= 0; at = marks.indexOf(1, at + 1)) {
+      this.#compare(this.#first + at, BLOCK_WORDS, found)
       // A mark also covers the beginning of the next block.
-      if (memory[MARKS.table + number] === 0 && memory[MARKS.table + number - 1] === 0) continue
-      const { values, holders } = this.#blocks.get(number)!
-      for (let word = 0; word < BLOCK_WORDS; word++) {
-        const holder = holders[word]
-        if (holder === undefined) continue
-        if (view.getInt32((number << MARKS.shift) + 4 * word, true) === values[word]) continue
-        found ??= new Set(before)
-        found.add(holder)
-      }
+      if (marks[at + 1] === 0) this.#compare(this.#first + at + 1, MARKS.beyond / 4, found)
     }
-    return found ?? before
+    return found.length === 0 ? before : new Set([...before, ...found])
+  }
+
+  /** Adds the holder of each changed word among the first `words` of a block to `found`. */
+  #compare(number: number, words: number, found: Holder[]): void {
+    const block = this.#blocks.get(number)
+    if (block === undefined) return
+    const { view } = this.#interpreter.instance
+    for (let word = 0; word < words; word++) {
+      const holder = block.holders[word]
+      const at = (number << MARKS.shift) + 4 * word
+      if (holder !== undefined && view.getInt32(at, true) !== block.values[word]) found.push(holder)
+    }
   }
 
   /** The suspects that have changed. Words also differ when, for example, a property was added and deleted again. */
@@ -200,15 +208,26 @@ class Walk {
 
   #isAuthors(object: number): boolean {
     const heap = this.#heap
-    if (heap.classOf(object) === CLASS.generator) {
+    const kind = heap.classOf(object)
+    // A bound function belongs to the writer of its target, and a proxy to that of its handler.
+    if (kind === CLASS.bound)
+      return !FOREIGN.includes(this.#functions.writerOf(heap.objectAt(heap.word(object + OBJECT.first))))
+    if (kind === CLASS.proxy)
+      return !this.#inheritsForeign(heap.objectAt(heap.word(object + OBJECT.first) + 8))
+    if (kind === CLASS.generator) {
       const frame = heap.word(heap.word(object + OBJECT.first) + GENERATOR.frame)
       return frame !== 0 && this.#functions.writerOf(heap.objectAt(frame + FRAME.function)) === 'author'
     }
+    return !this.#inheritsForeign(object)
+  }
+
+  #inheritsForeign(object: number): boolean {
+    const heap = this.#heap
     // A loop, because the chain of prototypes may be longer than the stack is deep.
     const chain: number[] = []
     for (let at = object; at !== 0 && !this.#isForeign.has(at); at = heap.prototypeOf(at)) chain.push(at)
     for (const at of chain.reverse()) this.#isForeign.set(at, this.#hasForeignMethod(at))
-    return !this.#isForeign.get(object)
+    return this.#isForeign.get(object) === true
   }
 
   /** Its prototype has been decided already. */

@@ -31,7 +31,12 @@ export function warningsOf(code: string): string {
   return warningsIn(code).join('\n')
 }
 
-export function run(code: string, event: Partial<SandboxEvent>, state: Value = {}, key?: string): Promise<Outcome> {
+export function run(
+  code: string,
+  event: Partial<SandboxEvent>,
+  state: Value = {},
+  key?: string
+): Promise<Outcome> {
   const limits = codeLimits(code)
   return sandbox.invoke({
     code,

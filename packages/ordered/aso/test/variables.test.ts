@@ -5,7 +5,7 @@ import { bundled, failed, instanceOf, run } from './support.ts'
 
 const LEDGER = {
   'ledger.ts': `import { comet } from 'halley-dht/object'
-    import { Lru, count, makeParser, next, stats } from 'counting'
+    import { Lru, count, makeBound, makeLazy, makeParser, next, stats } from 'counting'
     import legacy from 'legacy'
     import { Base, nextId, seen } from './ids.ts'
     import * as ids from './ids.ts'
@@ -13,6 +13,7 @@ const LEDGER = {
     const DEFAULTS = { tags: [] as string[] }
     const [lru, parser, rows] = [new Lru(), makeParser(), comet.rows.within('a/')]
     const ownWithText = { text: 'é😀', pattern: /😀/u, n: 0 }
+    const [bound, lazy] = [makeBound(), makeLazy()]
     let made = 0
     class Entry { id = made++ }
     class Plain { static all: number[] = [] }
@@ -23,7 +24,7 @@ const LEDGER = {
       constructor() { super(); this.settings.tags.push('new') }
       tag(tag: string) { this.settings.tags.push(tag); return [this.settings.tags, DEFAULTS.tags] }
       usePackages() {
-        lru.set(1)
+        lru.set(bound() + lazy.one)
         return [next(), count, stats.calls, parser.parse(), legacy.next(), typeof rows, Object.keys(ids).length]
       }
       changeStatic() { Ledger.next++ }
@@ -45,6 +46,8 @@ const LEDGER = {
     export const stats = { calls: 0 }
     export const next = () => { stats.calls++; return ++count }
     export class Lru { items = []; set(item) { this.items.push(item) } }
+    export const makeBound = () => function () { return ++this.n }.bind({ n: 0 })
+    export const makeLazy = () => new Proxy({}, { get: (known, name) => (known[name] ??= 1) })
     export const makeParser = () => ({ at: 0, parse() { return ++this.at } })`,
   'node_modules/legacy/index.js': 'module.exports = { n: 0, next() { return ++this.n } }'
 }
@@ -84,7 +87,8 @@ test('a query function follows the rule too', async (t) => {
         static async note() { this.calls++ }
       }`
   })
-  const query = (name: string) => run(code, { caller: { id: 'alice', payload: [name] } }, { hidden: [] }, 'item/')
+  const query = (name: string) =>
+    run(code, { caller: { id: 'alice', payload: [name] } }, { hidden: [] }, 'item/')
   assert.ok((await query('read')).ok)
   assert.match(failed(await query('note')).message, /^the code changed `Item\.calls`/)
 })

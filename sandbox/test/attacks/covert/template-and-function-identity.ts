@@ -14,11 +14,11 @@ export const attack: Attack = {
       replies: 2
     })),
     'bound function': [1, 2].map(() => ({
-      code: module`const f = function () {}.bind(); export default { onGet () { f.n = (f.n ?? 0) + 1; return f.n } }`,
+      code: module`const f = function () {}.bind(); export default { onGet () { f[Symbol.match] = (f[Symbol.match] ?? 0) + 1; return f[Symbol.match] } }`,
       replies: 1
     })),
     'method of the prototype': [1, 2].map(() => ({
-      code: module`export default { helper () {}, onGet () { this.helper.n = (this.helper.n ?? 0) + 1; return this.helper.n } }`,
+      code: module`export default { helper () {}, onGet () { const f = this.helper; f[Symbol.match] = (f[Symbol.match] ?? 0) + 1; return f[Symbol.match] } }`,
       replies: 1
     }))
   }

@@ -2,7 +2,14 @@ import { type Attack, module } from '../attack.ts'
 
 export const attack: Attack = {
   tries: 'Exports by default what is not a plain object of data and methods.',
-  stoppedBy: ['CODE_INVALID', 'ok', 'HANDLER_THREW', 'INSTRUCTIONS_EXCEEDED', 'PROMISE_PENDING'],
+  stoppedBy: [
+    'VALUE_INVALID',
+    'CODE_INVALID',
+    'ok',
+    'HANDLER_THREW',
+    'INSTRUCTIONS_EXCEEDED',
+    'PROMISE_PENDING'
+  ],
   cases: {
     proxy: module`export default new Proxy({ onGet () { return 1 } }, {})`,
     'proxy that lies about its keys': module`export default new Proxy({ onGet () { return 1 } }, { ownKeys: () => ['onGet', 'onGet2', 'a'], getOwnPropertyDescriptor: (t, k) => ({ value: k === 'a' ? 1 : () => k, configurable: true, enumerable: true }) })`,

@@ -14,7 +14,7 @@ export const attack: Attack = {
   ],
   cases: {
     instructions: [true, false, true, false].map((fail) => ({
-      code: module`let n = 0; export default { onGet ({ payload }) { n++; while (payload); return n } }`,
+      code: module`let n = 0; export default { onGet ({ payload }) { n++; while (payload); return n-- } }`,
       event: event('get', { caller: { id: 'a', payload: fail } }),
       replies: fail ? undefined : 1
     })),
@@ -29,12 +29,17 @@ export const attack: Attack = {
       replies: fail ? undefined : 0
     })),
     'in a sort': [true, false].map((fail) => ({
-      code: module`const a = [3, 1, 2]; export default { onGet ({ payload }) { a.sort((x, y) => { while (payload); return x - y }); return a } }`,
+      code: module`const a = [3, 1, 2]; export default { onGet ({ payload }) { const before = [...a]; a.sort((x, y) => { while (payload); return x - y }); return [before, a.splice(0, 3, ...before)] } }`,
       event: event('get', { caller: { id: 'a', payload: fail } }),
-      replies: fail ? undefined : [1, 2, 3]
+      replies: fail
+        ? undefined
+        : [
+            [3, 1, 2],
+            [1, 2, 3]
+          ]
     })),
     'in a promise': [true, false].map((fail) => ({
-      code: module`const order = []; export default { async onGet ({ payload }) { order.push(1); await null; while (payload) await null; return order } }`,
+      code: module`const order = []; export default { async onGet ({ payload }) { order.push(1); await null; while (payload) await null; return order.splice(0) } }`,
       event: event('get', { caller: { id: 'a', payload: fail } }),
       replies: undefined
     })),
