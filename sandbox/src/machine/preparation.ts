@@ -9,6 +9,7 @@
 // heap outlives its events (../cache/keeper.ts), so it is never restored from an image.
 import { HEAPS } from '../limits.ts'
 import { ValueReader } from '../values/decode.ts'
+import { mayHaveMarks } from '../values/outline.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
@@ -66,7 +67,11 @@ export class Preparation {
       if (!hasOwnHeap) this.#images.restore(program.image)
       meter.beginInput(bytesBefore, object)
       const received = deserialise(interpreter, object)
-      self = call(interpreter, bootstrap.receive, [received])
+      self = call(
+        interpreter,
+        bootstrap.receive,
+        mayHaveMarks(object) ? [received] : [received, interpreter.falseValue]
+      )
       this.#images.clearStack()
       if (deservesImage && instance.meters.memory.value - bytesBefore <= HEAPS.imaged)
         this.#cacheImage(program, object, self, meter.loading)

@@ -10,7 +10,7 @@ import { areSameRuns, type Mutable } from '@halley/model'
 import { toCbor } from '../translation/to-cbor.ts'
 import { ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
-import { bodyStart, endOfNames, type Outline, outline } from '../values/outline.ts'
+import { bodyStart, endOfNames, mayHaveMarks, type Outline, outline } from '../values/outline.ts'
 import { SizeError, sameValue } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
@@ -40,7 +40,9 @@ export function results(
   const { object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
-  const changed = refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, state), object)
+  const changed = refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, [state]), object)
+  if (changed.length > 0 && mayHaveMarks(changed))
+    wrapped(interpreter, meter, [state, interpreter.falseValue])
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
   const frame = joinMessages(changed, rest.bytes, journal.takeCopies('actions'))
   const part = partOf(decision, frame, changed.length > 0)
@@ -50,8 +52,8 @@ export function results(
 }
 
 /** The state in its stored form, as the only item of an array. @throws InvocationFailure if it has a name that only a private field may have */
-function wrapped(interpreter: Interpreter, meter: InvocationMeter, state: Pointer): Pointer {
-  const items = call(interpreter, interpreter.bootstrap.wrap, [state])
+function wrapped(interpreter: Interpreter, meter: InvocationMeter, operands: readonly Pointer[]): Pointer {
+  const items = call(interpreter, interpreter.bootstrap.wrap, operands)
   const thrown = thrownBy(interpreter, items)
   if (thrown === 0) return items
   meter.beginDescription()

@@ -42,6 +42,11 @@ export function bodyStart(bytes: Uint8Array): number {
   return endOfNames(bytes, Number.POSITIVE_INFINITY)
 }
 
+/** False if no property name of a message contains `#`, which marks a private field. */
+export function mayHaveMarks(bytes: Uint8Array): boolean {
+  return bytes.lastIndexOf(0x23, bodyStart(bytes)) >= 0
+}
+
 /** Where the first so many property names of a message end. */
 export function endOfNames(bytes: Uint8Array, count: number): number {
   let at = endOfUnsigned(bytes, 1)

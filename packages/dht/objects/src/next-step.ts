@@ -21,6 +21,7 @@ import {
   replacesUnseen
 } from '@halley/model'
 import { bucketPutStep } from './events/bucket.ts'
+import { refusedSetting } from './events/callers-settings.ts'
 import { withCatchUp } from './events/catch-up.ts'
 import { pinMismatch, preconditionFailure, topicTakeover, withImpliedContext } from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
@@ -96,7 +97,8 @@ export function nextStep(facts: EventFacts): Step {
 
 function replicatedStep(facts: EventFacts): Step {
   const step = stepOf(facts)
-  return step.do === 'commit' ? withTtlNotice(withOwnReplication(step, facts), facts) : step
+  if (step.do !== 'commit') return step
+  return refusedSetting(step, facts) ?? withTtlNotice(withOwnReplication(step, facts), facts)
 }
 
 /** Makes the answer to a put say if no new version has the lifetime that the put asks for. */

@@ -77,6 +77,15 @@ test('data cannot set a private field, a method or the prototype', async (t) => 
   }
 })
 
+test('a class without private fields hides and refuses their names too', async (t) => {
+  const source = 'export default class { edit(changes) { return { ...Object.assign(this, changes) } } }'
+  const plain = await instanceOf(await bundled(t, { 'plain.js': source }))
+  assert.match(failed(await plain.attempt('edit', { '#role': 1 })).message, /"#role" cannot be stored/)
+  plain.state = { '#old': 1 }
+  assert.deepEqual(await plain.call('edit', { tags: { '#a': 1 } }), { tags: { '#a': 1 } })
+  assert.deepEqual(plain.state, { '#old': 1, tags: { '#a': 1 } })
+})
+
 test('an object that onUpdate returns keeps the private fields, and cannot set them', async (t) => {
   const { code } = await userIn(t)
   const update = (incoming: Value) => run(code, { type: 'update', incoming }, STORED)

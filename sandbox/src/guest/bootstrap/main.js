@@ -31,17 +31,22 @@ import { examine } from './values.js'
 /** The event's output, apart from the state. A class's hidden record of its migrations is hidden again, after `wrap`. @param {unknown} reply */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
-  if (hidden !== undefined && hidden.length > 0) hideAgain(self, hidden)
+  if (hidden !== undefined && (typeof reply === 'object' || answered !== undefined)) hideAgain(self, hidden)
   const local = world.local === noLocal ? {} : world.local
   return reply === undefined && answered !== undefined
     ? [local, reply, actions, answered]
     : [local, reply, actions]
 }
 
-/** The state, ready to be serialised, including private fields and the hidden record of a class's migrations (object.js). @param {unknown} state */
-const wrap = (state) => {
+/**
+ * The state, ready to be serialised, including private fields and the hidden record of a class's migrations (object.js). If the instance has no private
+ * fields, its names are checked only in a second call, which the host makes if it finds a `#` among them.
+ * @param {unknown} state @param {boolean} [isFirstCall]
+ */
+const wrap = (state, isFirstCall = true) => {
   if (hasProgress) showProgress(true)
-  return [hidden === undefined ? state : withPrivates(/** @type {typeof self} */ (state), self, hidden)]
+  if (hidden === undefined || (hidden.length === 0) === isFirstCall) return [state]
+  return [withPrivates(/** @type {typeof self} */ (state), self, hidden)]
 }
 
 const endEvent = () => {

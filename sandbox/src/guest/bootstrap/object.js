@@ -138,13 +138,16 @@ export const showProgress = (enumerable) => {
   if (hasOwn(self, PROGRESS)) tryToDefine(self, PROGRESS, { __proto__: null, enumerable })
 }
 
-/** Installs an event's state, and returns `this`. @param {[state: Fields, nodeID: string, nodeIP: string]} object */
-export const receive = (object) => {
+/**
+ * Installs an event's state, and returns `this`.
+ * @param {[state: Fields, nodeID: string, nodeIP: string]} object @param {boolean} [mayHaveMarks] see `hidePrivates`
+ */
+export const receive = (object, mayHaveMarks) => {
   self = bound === undefined ? object[0] : assign(bound, object[0])
   setPrototypeOf(self, typeof inherited === 'object' ? inherited : methods)
   hasProgress = inherited !== undefined && hasOwn(self, PROGRESS)
   if (hasProgress) showProgress(false)
-  hidePrivates(self)
+  hidePrivates(self, mayHaveMarks)
   nodeID = object[1]
   nodeIP = object[2]
   return self
@@ -154,7 +157,7 @@ export const receive = (object) => {
 export const switchPrivates = (isHidden) => {
   const wasHidden = hidden !== undefined
   showPrivates(self)
-  if (isHidden) hidePrivates(self)
+  if (isHidden) hidePrivates(self, true)
   return wasHidden
 }
 

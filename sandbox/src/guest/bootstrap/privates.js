@@ -69,19 +69,19 @@ const hideField = (state, name) => {
   define(state, symbolOf(name), value, false, true)
 }
 
-/** @type {string[]} */
-const NO_NAMES = []
-
-/** Hides the declared fields, and those that earlier versions of the class have left behind. @param {Instance} state */
-export const hidePrivates = (state) => {
-  if (declared === undefined) return
-  hidden = markedNames(state) ?? (declared.length === 0 ? NO_NAMES : [])
+/**
+ * Hides the declared fields, and those that earlier versions of the class have left behind.
+ * @param {Instance} state @param {boolean} [mayHaveMarks] false if the host has seen no `#` in the state's names
+ */
+export const hidePrivates = (state, mayHaveMarks) => {
+  hidden = declared
+  if (hidden === undefined) return
   for (let index = 0; index < hidden.length; index++) hideField(state, hidden[index])
-  for (let index = 0; index < declared.length; index++) {
-    if (hasOwn(state, symbolOf(declared[index]))) continue
-    hideField(state, declared[index])
-    define(hidden, hidden.length, declared[index], true, true)
-  }
+  const others = mayHaveMarks === false ? undefined : markedNames(state)
+  if (others === undefined) return
+  for (let index = 0; index < others.length; index++) hideField(state, others[index])
+  for (let index = 0; index < hidden.length; index++) define(others, others.length, hidden[index], true, true)
+  hidden = others
 }
 
 /** Gives the state its stored form for the rest of the event. @param {Instance} state */
@@ -114,7 +114,6 @@ export const withPrivates = (state, self, names) => {
   if (prototype !== objectPrototype && prototype !== null && prototype !== getPrototypeOf(self)) return state
   const marked = names.length < MOST_HIDDEN ? markedNames(state) : undefined
   if (marked !== undefined && marked.length > 0) refuseName(marked[0])
-  if (names.length === 0) return state
   const stored = state === self && isExtensible(self) ? self : assign(create(null), state)
   for (let index = 0; index < names.length; index++) {
     const name = names[index]
