@@ -20,7 +20,7 @@ function start({ nodes = 3, options }: SimulationOptions = {}) {
   for (const key of KEYS) create(key, 'set')
   simulation.advance(8_000)
   const addToAll = (node: NodeId, item: string): Call[] =>
-    KEYS.map((key) => simulation.put(node, { key, value: encodeValue({ items: [item] }) }))
+    KEYS.map((key) => simulation.put(node, { key, update: true, value: encodeValue({ items: [item] }) }))
   /** The node that serves each call. All have to succeed within `ms`. */
   const serversOf = (calls: readonly Call[], ms = 1_000): NodeId[] => {
     simulation.advance(ms)
@@ -103,8 +103,9 @@ test('a lone node keeps serving although each write takes five seconds', () => {
   const { simulation } = start({ nodes: 1, options: { quorum: { n: 1, r: 1, w: 1 } } })
   simulation.machine('n0').disk.addMs = 5_000
   simulation.machine('n0').hangs.disk.onStalled(true)
+  const value = encodeValue({ items: ['late'] })
   for (const key of ['a', orderedKey('a')])
-    assert.ok(simulation.answer(simulation.put('n0', { key, value: encodeValue({ items: ['late'] }) })).ok)
+    assert.ok(simulation.answer(simulation.put('n0', { key, update: true, value })).ok)
 })
 
 test('no work moves if all nodes are stalled', () => {
