@@ -209,16 +209,16 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     }
   },
   /** Its ticks and gets change nothing. */
-  idle: { ...REGISTER, onGet: ({ state }) => ({ reply: state }), onTimer: ({ timer }) => tickOf(timer, {}) },
+  idle: { ...REGISTER, onGet: ({ state }) => ({ reply: state }), onTimer: (event) => tickOf(event, {}) },
   /** Counts its ticks. */
   busy: {
     ...REGISTER,
-    onTimer: ({ state, timer }) => tickOf(timer, { state: { ...state, ticks: number(state.ticks) + 1 } })
+    onTimer: (event) => tickOf(event, { state: { ...event.state, ticks: number(event.state.ticks) + 1 } })
   },
   /** Its ticks change nothing, and its merge lists the tags of all versions. */
   merging: {
     ...REGISTER,
-    onTimer: ({ timer }) => tickOf(timer, {}),
+    onTimer: (event) => tickOf(event, {}),
     onMerge: ({ siblings }) => ({
       state: { items: [...new Set(siblings.flatMap(({ tag, items }) => texts(items ?? [tag ?? ''])))].sort() }
     })
@@ -338,11 +338,12 @@ export function programOf(source: string): string {
   }
 }
 
-/** The result of a tick of a TICKING program. One in four fails. */
-function tickOf(timer: Tick | undefined, result: Result): Result {
+/** The result of a tick of a TICKING program. One in four fails, unless it is late, as its retry is. */
+function tickOf({ timer, now }: Event, result: Result): Result {
   const { name, due } = timer as Tick
   if (due >= LAST_TICK_AT) return { timers: [{ type: 'clear', name }] }
-  return Math.floor(due / 1_000) % 4 === 0 ? { fails: 'HANDLER_THREW' } : result
+  const fails = Math.floor(due / 1_000) % 4 === 0 && now < due + 1_000
+  return fails ? { fails: 'HANDLER_THREW' } : result
 }
 
 function nodesOf(result: CallResult, from = 0, to = 3): readonly NodeId[] {
