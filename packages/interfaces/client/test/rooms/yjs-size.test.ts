@@ -189,7 +189,8 @@ test('a move does not count as saved while the copy that displaces it is being r
 
 test('a stored whiteboard with a long log and no snapshot becomes small when it is opened', async (t) => {
   // The timer leaves the state as such a log has it.
-  const givingUp = `onTimer() {
+  const givingUp = `onTimer(tick) {
+    if (tick.name === 'no such timer') super.onTimer(tick)
     for (const log of Object.values(this) as any[]) {
       Object.assign(log, { isDue: false, fresh: 0, compacted: log.head, snapshotBytes: log.bytes })
       delete log.deleted
@@ -237,4 +238,8 @@ test('what was deleted goes, also if no event could read it', async (t) => {
   await network.advance('1m')
   ann.doc.getMap('shapes').delete('picture')
   await holds(ann, 1_000)
+})
+
+test('a document whose onTimer would end the compaction does not compile', async () => {
+  await assert.rejects(codeOf('onTimer() {}'), { code: 'CODE_INVALID', message: /super\.onTimer/ })
 })

@@ -67,6 +67,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   const adapted = (methods: string) =>
     `adapt(Class, ${JSON.stringify(name)}, ${methods}, ${JSON.stringify(fields)})`
   checkRoom(chain, isRoom, sources)
+  checkDocumentTimers(chain)
   const table = await tableOf(false)
   const methods = answersHttp(chain) ? `withHttp(Class, ${table})` : table
   let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
@@ -99,4 +100,12 @@ function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources
     if (!isRoom && isHook && /:\s*Connection\b|^connection$/.test(module.textOf(first)))
       sources.warn(`the class does not extend Room, so ${name} is an ordinary method, and nobody can join`)
   }
+}
+
+/** A Yjs document compacts itself in its onTimer, so an override has to pass the ticks on. */
+function checkDocumentTimers(chain: readonly Declared[]): void {
+  const at = chain.findIndex(({ node }) => node.id?.name === 'YDocument')
+  for (const { module, member } of membersIn(chain.slice(0, Math.max(at, 0))))
+    if ('key' in member && keyOf(member) === 'onTimer' && !module.textOf(member).includes('super.onTimer'))
+      throw module.mistake(member, 'call super.onTimer(tick) in this onTimer, or the document is never compacted')
 }
