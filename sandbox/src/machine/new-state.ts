@@ -4,7 +4,7 @@
 //   this.name = previous.name    clears a declared property if the value is undefined
 //
 // It reads the heap, so none of the object's code runs. Only a compiled class knows which of its fields are
-// declared, so it makes the checks that depend on them itself (packages/ordered/aso/src/guest/state.js).
+// declared, so it checks its onPut and onUpgrade itself (packages/ordered/aso/src/guest).
 import { ValueReader } from '../values/decode.ts'
 import { isPlainObject } from '../values/value.ts'
 import type { Running } from './chains.ts'
@@ -47,7 +47,7 @@ function problemOf(heap: Heap, running: Running, state: Pointer): string | undef
 function mustStay(heap: Heap, { program, request, self, object, event }: Running): string[] {
   const held = [...fieldsOf(heap, heap.objectAt(self))].flatMap(([name, isSet]) => (isSet ? [name] : []))
   if (request.type === 'update') return held
-  if (program.isClass) return request.type === 'put' ? held : []
+  if (program.isClass) return []
   const isDeclared = (name: string) => Object.hasOwn(program.data, name)
   // onPut may drop undeclared properties of its creator's value, and onUpgrade those of earlier code.
   if (request.type === 'put') {

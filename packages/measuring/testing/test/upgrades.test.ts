@@ -348,7 +348,7 @@ test('an object that a handler returns replaces the state, unless it lacks a fie
 
   const { ordered } = shop.node
   const put = async (members: string) => ordered.put('single', { code: await shop.codeOf(members) })
-  await assert.rejects(put('onPut() { return { user: 1 } }'), /without the property balance/)
+  await assert.rejects(put('onPut() { return { user: 1 } }'), /without the field balance/)
   await assert.rejects(put('onPut() { return false }'), /onPut returned a boolean/)
   for (const field of ['owner', '#owner'])
     await assert.rejects(

@@ -18,6 +18,7 @@ import {
   checkedResult,
   constructFields,
   hideProgress,
+  invalidState,
   isRecord,
   migrationHooksOf,
   replaceFields
@@ -88,6 +89,12 @@ function stateHandlersOf(Class, declared) {
       if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])
       return afterHook(own.onPut.call(this, caller), (result) => {
         const returned = checkedResult('onPut', result)
+        const lost =
+          returned && Object.keys(this).find((name) => this[name] !== undefined && !(name in returned))
+        if (lost)
+          throw invalidState(
+            `onPut returned an object without the field ${lost}, and it would replace the whole state; to reply, use comet.answer(…), and to change the state, assign to or delete from this`
+          )
         if (returned !== null) checkDefined('onPut', storedFormOf(returned ?? this), valued)
         if (returned === null || !migrating.adapt) return returned
         // The progress of the migrations is hidden, or gone if the hook has replaced the state.
