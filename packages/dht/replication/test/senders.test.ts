@@ -263,16 +263,13 @@ describe('a former holder', () => {
     assertHeld(homes, 'ABC', REAL)
   })
 
-  it('is late only for an object with an onUpdate or an onDelete, and never if it is named', () => {
+  it('is late for any object with code, but not for a plain value, and never if it is named', () => {
     const homes = settled({ exporters: ['D'] })
-    const isLate = (node: NodeId, handler: string): boolean => {
-      const known = recordOf('{a1} a1=mine', { code: { ...CODE, handlers: [handler] } })
+    const isLate = (node: NodeId, hasCode: boolean): boolean => {
+      const known = recordOf('{a1} a1=mine', hasCode ? { code: { ...CODE, handlers: [] } } : {})
       return homes.core('A').background(homes.now).senders.isLate(node, KEY, known)
     }
-    assert.deepEqual(
-      [isLate('E', 'onDelete'), isLate('E', 'onGet'), isLate('D', 'onDelete')],
-      [true, false, false]
-    )
+    assert.deepEqual([isLate('E', true), isLate('E', false), isLate('D', true)], [true, false, false])
   })
 
   it('may hand over as a visiting node, unlike one that was never a home, also to a home that lacks the object', () => {

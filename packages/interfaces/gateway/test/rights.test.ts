@@ -57,7 +57,7 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
   [
     READ,
     [
-      ...inBothSpaces('GET', '', '/inspect', '/logs', '/source', '/watch'),
+      ...inBothSpaces('GET', '', '/inspect', '/source', '/watch'),
       'GET /v1/classes',
       'GET /v1/releases'
     ]
@@ -98,6 +98,7 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
     ['operate'],
     [
       ...inBothSpaces('POST', '/code'),
+      ...inBothSpaces('GET', '/logs'),
       ...under(
         'GET /v1/',
         'keys',

@@ -11,7 +11,7 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { eventually } from '../../../../test/support/wait.ts'
 import { captured } from './captured.ts'
 
-const [OPERATOR, READER] = ['o'.repeat(32), 'r'.repeat(32)]
+const [OPERATOR, WRITER, READER] = ['o'.repeat(32), 'w'.repeat(32), 'r'.repeat(32)]
 
 const version = (name: string) => `export default {
   text: 'hidden',
@@ -21,14 +21,14 @@ const version = (name: string) => `export default {
   onUpdate() {}
 }`
 
-test('an owner creates, fixes and hands on an object, and readers demand the owner', async (t) => {
+test('an owner creates, fixes, hands on and deletes an object, and readers demand the owner', async (t) => {
   const folder = temporaryFolder(t)
   const write = async (name: string, text: string) => {
     await writeFile(join(folder, name), text)
     return join(folder, name)
   }
   const node = await createNode({ n: 1, r: 1, w: 1, workers: 1, tuning: { orderedGroups: 1 } })
-  const tokens = await write('tokens', `operate ${OPERATOR}\nread ${READER}\n`)
+  const tokens = await write('tokens', `operate ${OPERATOR}\nwrite ${WRITER}\nread ${READER}\n`)
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
   const client = createClient({ nodes: [gateway.url], token: OPERATOR })
   t.after(async () => {
@@ -72,7 +72,8 @@ test('an owner creates, fixes and hands on an object, and readers demand the own
   )
   assert.match(await halley('inspect', 'k', '--owned', ...ann.flags), /in line 4: .*hidden/)
   assert.match(await halley('inspect', 'plain'), /in line 4: .*hidden/)
-  assert.doesNotMatch(await (await http('plain/inspect', {}, READER)).text(), /hidden/)
+  assert.doesNotMatch(await (await http('plain/inspect', {}, READER)).text(), /"end"|"message"/)
+  assert.match(await (await http('plain/logs', {}, READER)).text(), /RIGHT_MISSING/)
 
   assert.match(await halley('deploy', 'k', v2, '--dry-run'), /only the key/)
   assert.match(await halley('deploy', 'k', v2, '--dry-run', '--owned', ...ann.flags), /hidden/)
@@ -119,4 +120,15 @@ test('an owner creates, fixes and hands on an object, and readers demand the own
     answers.map(({ status }) => status),
     [403, 400, 200, 412, 200]
   )
+
+  assert.match(await halley('delete', 'put'), /only the key .* can delete/)
+  assert.match(await halley('delete', 'put', ...ann.flags), /deleted put/)
+  await assert.rejects(client.delete('k'), { code: 'NOT_OWNER' })
+  assert.equal((await client.delete('k', { ownerKey })).found, true)
+
+  assert.match(await (await http('deployed?force=true', { method: 'DELETE' }, WRITER)).text(), /RIGHT_MISSING/)
+  assert.match(await halley('delete', 'deployed', '--force'), /deleted deployed/)
+  const signer = createClient({ nodes: [gateway.url], token: OPERATOR, user: await createUser() })
+  t.after(() => signer.close())
+  assert.equal((await signer.ordered.delete('k', { force: true })).found, true)
 })
