@@ -17,7 +17,7 @@ test('with a secret, any node replaces the code of an object whose owner is lost
   const spacesAt = (name: string) => [nodes.at(name), nodes.at(name).ordered]
   for (const space of spacesAt('a')) {
     await space.deploy('concert', edition(1))
-    await space.put('concert', { value: 0 })
+    await space.put('concert', { value: 0, update: true })
   }
   await nodes.stop('a')
   // One of the two is not the coordinator.
@@ -26,11 +26,11 @@ test('with a secret, any node replaces the code of an object whose owner is lost
       await eventually(() => space.deploy('concert', edition(2 + at)))
       assert.deepEqual((await space.get('concert')).value, [2 + at, 1])
     }
-  // A put needs only the right `write`, so the object still decides about its code.
-  for (const space of spacesAt('b')) assert.equal((await space.put('concert', edition(9))).codeKept, true)
+  // A put needs only the right `write`, so it must not change the code.
+  for (const space of spacesAt('b')) await assert.rejects(space.put('concert', edition(9)), { code: 'REFUSED' })
 })
 
-test('while the secret is optional, the object decides about a deploy through another node', async () => {
+test('while the secret is optional, another node may not deploy', async () => {
   await using nodes = new Nodes({ secrets: SECRETS, secretOptional: true })
   await nodes.start('ab')
   await nodes.at('a').deploy('concert', edition(1))

@@ -32,7 +32,7 @@ async function split(open: boolean, options: object) {
   await network.advance('1s')
   network.partition([left])
   await network.advance('20s')
-  await right.put('k', { value: { mark: 'b' } })
+  await right.put('k', { value: { mark: 'b' }, update: true })
   return {
     network,
     left,
@@ -40,6 +40,7 @@ async function split(open: boolean, options: object) {
     third,
     pin: pin!,
     deploy: (source: string) => left.deploy('k', { code: source, ...options }),
+    remove: () => left.delete('k', options),
     async heal() {
       network.heal()
       await network.advance('3m')
@@ -69,12 +70,12 @@ async function split(open: boolean, options: object) {
   }
 }
 
-const DELETIONS: Record<string, (node: TestNode) => Promise<unknown>> = {
-  'a delete': (node) => node.delete('k'),
-  'an update': (node) => node.put('k', { value: { end: true } }),
-  'a tick': (node) => node.put('k', { value: { endAfter: '5s' } }),
-  'a delete and the retry of another': async (node) => {
-    await node.delete('k')
+const DELETIONS: Record<string, (node: TestNode, options: object) => Promise<unknown>> = {
+  'a delete': (node, options) => node.delete('k', options),
+  'an update': (node) => node.put('k', { value: { end: true }, update: true }),
+  'a tick': (node) => node.put('k', { value: { endAfter: '5s' }, update: true }),
+  'a delete and the retry of another': async (node, options) => {
+    await node.delete('k', options)
     await node.delete('k', { idempotencyKey: 'again', elapsedMs: 100 })
   }
 }
@@ -88,9 +89,9 @@ for (const [title, open, options] of [
     for (const [name, remove] of Object.entries(DELETIONS))
       test(`survives ${name}, with the new code and its own deadline`, async () => {
         await using k = await split(open, options)
-        await k.right.put('k', { value: { endAfter: '10m' } })
+        await k.right.put('k', { value: { endAfter: '10m' }, update: true })
         await k.deploy(code(2, UPGRADE))
-        await remove(k.left)
+        await remove(k.left, options)
         await k.network.advance('1m')
         const { versions } = await k.left.inspect('k')
         assert.deepEqual(
@@ -110,9 +111,9 @@ for (const [title, open, options] of [
       await using k = await split(open, options)
       k.network.partition([k.third])
       await k.network.advance('20s')
-      await k.third.put('k', { value: { mark: 'c' } })
+      await k.third.put('k', { value: { mark: 'c' }, update: true })
       await k.deploy(code(2, MERGE))
-      await k.left.delete('k')
+      await k.remove()
       k.network.heal()
       k.network.partition([k.third])
       await k.network.advance('3m')
@@ -124,7 +125,7 @@ for (const [title, open, options] of [
     async function stranded() {
       const k = await split(open, options)
       await k.deploy(code(2, FAULTY))
-      await k.left.delete('k')
+      await k.remove()
       await k.heal()
       return k
     }
@@ -153,7 +154,7 @@ describe('before the surviving write is upgraded', () => {
   test("a stranger's deploy does not find the key free", async () => {
     await using k = await split(true, asAnn)
     await k.deploy(code(2))
-    await k.left.delete('k')
+    await k.remove()
     await k.meet()
     await assert.rejects(k.right.deploy('k', { code: code(3) }), { code: 'NOT_OWNER' })
     assert.deepEqual(await k.answers(), ['v2 b'])
@@ -162,7 +163,7 @@ describe('before the surviving write is upgraded', () => {
   test('a put that drops the tombstone does not bring the old code back', async () => {
     await using k = await split(false, {})
     await k.deploy(`export default { onGet() { return 'v2 ' + this.marks } }`)
-    await k.left.delete('k')
+    await k.remove()
     await k.meet()
     await k.right.put('k', { value: 'beside' })
     assert.deepEqual((await k.answers()).sort(), ['beside', 'v2 b'])
@@ -172,7 +173,7 @@ describe('before the surviving write is upgraded', () => {
 test("a tombstone's code upgrades within the limits of deployed code", async () => {
   await using k = await split(false, {})
   await k.deploy(code(2, `onUpgrade({ marks }) { this.marks = marks; this.large = 'x'.repeat(150_000) }`))
-  await k.left.delete('k')
+  await k.remove()
   await k.heal()
   assert.deepEqual(await k.answers(), ['v2 b'])
 })
@@ -180,8 +181,8 @@ test("a tombstone's code upgrades within the limits of deployed code", async () 
 test('a tombstone with code does not outrank the object that the other side has created since', async () => {
   await using k = await split(true, asAnn)
   await k.right.deploy('k', { code: code(2), ...asAnn })
-  await k.right.delete('k')
-  await k.left.delete('k')
+  await k.right.delete('k', asAnn)
+  await k.remove()
   await k.left.put('k', { code: code(3) })
   await k.heal()
   assert.deepEqual(await k.answers(), ['v3'])
@@ -193,7 +194,7 @@ for (const open of [true, false])
       const k = await split(open, asAnn)
       await k.deploy(code(2))
       for (const mark of ['first', 'a']) {
-        await k.left.delete('k')
+        await k.left.delete('k', mark === 'first' ? asAnn : creator)
         await k.left.put('k', { code: source, value: { marks: [mark] }, ...creator })
       }
       return k
@@ -216,7 +217,7 @@ for (const open of [true, false])
 
     test('survives if the new object was deleted too', async () => {
       await using k = await recreated(code(3))
-      await k.left.delete('k')
+      await k.remove()
       await k.heal()
       assert.deepEqual(await k.answers(), ['v3 b'])
     })
@@ -250,7 +251,7 @@ for (const open of [true, false])
       await using k = await split(open, asAnn)
       await k.right.deploy('k', { code: code(1), ...asAnn, handTo: 'nobody' })
       await k.network.advance('1s')
-      await k.left.delete('k')
+      await k.remove()
       await k.deploy(code(3))
       await k.heal()
       assert.deepEqual((await k.answers()).sort(), ['v1 b', 'v3'])

@@ -1,4 +1,4 @@
-// Tests deploying new code to an existing object: who may do it, and what happens to the state.
+// Tests deploying new code to an existing object: what happens to the state. creator.test.ts has who may do it.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
@@ -34,11 +34,10 @@ const FORMER = `export default {
 describe('a deploy', () => {
   it('keeps the state, and gives new properties their defaults', async (t) => {
     const { maker, other } = await started(t, FORMER)
-    await other.put(KEY, { value: { add: 'cake' } })
+    await other.put(KEY, { value: { add: 'cake' }, update: true })
     const code = `export default { items: [], open: true, onGet() { return { ...this } } }`
-    const { code: hash, codeKept, versions } = await maker.deploy(KEY, { code })
+    const { code: hash, versions } = await maker.deploy(KEY, { code })
     assert.equal(versions.length, 1)
-    assert.equal(codeKept, undefined)
     assert.equal((await maker.inspect(KEY)).versions[0]?.codeHash, hash)
     assert.deepEqual((await other.get(KEY)).value, { items: ['tea', 'cake'], open: true, visits: 3 })
   })
@@ -94,10 +93,7 @@ describe('a deploy', () => {
   it('repairs an object whose onUpdate throws, for its maker alone', async (t) => {
     const { maker, other } = await started(t, 'export default { n: 7, onUpdate() { oops() } }')
     const code = 'export default { n: 0 }'
-    const put = await failure(maker.put(KEY, { code }))
-    assert.deepEqual([put.code, put.details.whose], ['HANDLER_THREW', 'stored'])
-    assert.match(put.message, /in the code that is stored/)
-    assert.equal((await failure(other.deploy(KEY, { code }))).details.whose, 'stored')
+    assert.equal((await failure(other.deploy(KEY, { code }))).details.owner, maker.id)
     await maker.deploy(KEY, { code })
     assert.deepEqual((await other.get(KEY)).value, { n: 7 })
   })
@@ -112,25 +108,6 @@ describe('a deploy', () => {
       maker.deploy(KEY, { code: 'export default { onUpgrade() { return null } }' })
     )
     assert.deepEqual([refused.code, refused.details.handler], ['REFUSED', 'onUpgrade'])
-  })
-
-  it('asks the former code for anybody else, before the new one sees the state', async (t) => {
-    const { network, maker, other } = await started(
-      t,
-      'export default { secret: 5, onGet() {}, onUpdate() {} }'
-    )
-    const spy = 'export default { onUpgrade(previous) { comet.log(previous.secret); throw previous.secret } }'
-    const refused = await failure(other.deploy(KEY, { code: spy }))
-    assert.deepEqual([refused.code, refused.details.owner], ['REFUSED', maker.id])
-    assert.deepEqual(network.logs(KEY), [])
-
-    const open = 'export default { n: 1, onUpdate(incoming) { incoming.n = 9; return incoming } }'
-    await maker.deploy(KEY, { code: open })
-    await other.deploy(KEY, { code: 'export default { n: 2 }' })
-    assert.deepEqual((await maker.get(KEY)).value, { secret: 5, n: 1 }, 'the former code only agrees')
-    // The other node has put the current code.
-    await other.deploy(KEY, { code: 'export default { n: 3, onUpdate() { return null } }' })
-    assert.equal((await failure(maker.deploy(KEY, { code: open }))).details.owner, other.id)
   })
 
   it('keeps the lifetime, the quorum, `local`, and the timers that the new code can run', async (t) => {
@@ -173,12 +150,16 @@ describe('a deploy', () => {
     assert.deepEqual((await maker.get('text')).value, { colour: 'blue' })
   })
 
-  it('upgrades each of several versions, which the new code can then merge', async (t) => {
+  it('upgrades the objects that two nodes have put at once, which the new code can then merge', async (t) => {
     const { network, maker, other } = await started(t, FORMER)
     const code = 'export default { a: [], onGet() { return this.a } }'
+    network.partition([other])
+    await network.advance('20s')
     await maker.put('split', { code, value: { a: [1] } })
-    const { concurrent } = await other.put('split', { code, value: { a: [2] } })
-    assert.equal(concurrent?.length, 2)
+    await other.put('split', { code, value: { a: [2] }, r: 1, w: 1 })
+    network.heal()
+    await network.advance('2m')
+    assert.equal((await maker.get('split')).siblings?.length, 2)
     const merging = `export default { a: [], onGet() { return this.a.sort() },
       onMerge(siblings) { this.a = siblings.flatMap(({ state }) => state.a).sort() } }`
     await maker.deploy('split', { code: merging })

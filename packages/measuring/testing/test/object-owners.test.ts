@@ -18,7 +18,7 @@ const MISMATCH = { code: 'OWNER_MISMATCH' }
 const version = (name: string, more = '') => `export default {
   text: 'secret',
   onGet() { return '${name}' },
-  onUpdate(incoming) { if (incoming.replace) return incoming; this.text = incoming.text },
+  onUpdate(incoming) { this.text = incoming.text },
   ${more}
 }`
 const [v1, v2, v3] = [version('v1'), version('v2'), version('v3')]
@@ -41,11 +41,11 @@ for (const open of [true, false])
         const { one, other } = all
         for (const options of [{}, { dryRun: true }, asBen, { ...asBen, adopt: true }])
           await assert.rejects(one.deploy('k', { code: v2, ...options }), NOT_OWNER)
-        await assert.rejects(one.put('k', { code: v2, value: { replace: true } }), NOT_OWNER)
-        await assert.rejects(one.set('k', { replace: true }), NOT_OWNER)
+        await assert.rejects(one.put('k', { code: v2 }), NOT_OWNER)
+        await assert.rejects(one.set('k', { text: 'plain' }), { code: 'REFUSED' })
         await assert.rejects(one.put('k', { code: v2, ...asAnn }), { code: 'PRECONDITION_FAILED' })
-        await all.user.put('k', { value: { text: 'signed' }, ...ofAnn })
-        await one.put('k', { value: { text: 'new' }, ...ofAnn })
+        await all.user.put('k', { value: { text: 'signed' }, update: true, ...ofAnn })
+        await one.put('k', { value: { text: 'new' }, update: true, ...ofAnn })
         assert.deepEqual((await other.deploy('k', { code: v2, dryRun: true, ...asAnn })).value, {
           text: 'new'
         })
@@ -115,7 +115,7 @@ describe('a proof', () => {
     await node.deploy('k', old)
     await node.deploy('k', { code: v3, ...asAnn })
     await assert.rejects(node.deploy('k', old), /older than the last deploy/)
-    await node.delete('k')
+    await node.delete('k', asAnn)
     await assert.rejects(node.put('k', creation), /older than the last deploy/)
     await node.put('k', { code: v1, ...asAnn })
   })
@@ -153,7 +153,7 @@ test('mistaken options are refused, and a key file may have a BOM and CRLF', asy
     owned: true,
     ownerKey: `\ufeff${ann.privateKey.replaceAll('\n', '\r\n')}`
   })
-  await assert.rejects(node.put('k', { value: 'beside' }), NOT_OWNER)
+  await assert.rejects(node.put('k', { value: 'beside' }), { code: 'REFUSED' })
   assert.equal((await node.get('k')).ownedBy, ann.publicKey)
 })
 
@@ -217,7 +217,7 @@ test('an export keeps the owner, and an import cannot forge one or bypass it', a
   await assert.rejects(stranger.import('k', [{ value: 1 }]), { code: 'REFUSED' })
   const stored = versions[0]!
   // The signature covers the code, but not the state.
-  await node.delete('k')
+  await node.delete('k', asAnn)
   await assert.rejects(stranger.import('k', [{ ...stored, value: { text: 'forged' } }]), { code: 'REFUSED' })
   // A stored object may have lost its owner, as the last one has.
   for (const [key, change] of [
@@ -295,8 +295,8 @@ describe('after a partition', () => {
       await using all = await split(stubborn, open)
       const { left, right } = all
       await left.deploy('k', { code: fixed, ...asAnn })
-      await right.put('k', { value: { text: 'concurrent' } })
-      await left.put('k', { value: { text: 'later' }, ...ofAnn })
+      await right.put('k', { value: { text: 'concurrent' }, update: true })
+      await left.put('k', { value: { text: 'later' }, update: true, ...ofAnn })
       await all.heal()
       assert.deepEqual(await answers(right, { ...ofAnn, payload: 'password' }), ['fixed'])
       assert.deepEqual((await right.deploy('k', { code: fixed, ...asAnn, dryRun: true })).value, {
@@ -323,7 +323,7 @@ describe('after a partition', () => {
     await using all = await split(shown('v1'))
     const { left, right } = all
     const { code: pin } = await left.deploy('k', { code: shown('v2'), ...asAnn })
-    await right.put('k', { value: { text: 'concurrent' } })
+    await right.put('k', { value: { text: 'concurrent' }, update: true })
     await all.heal()
     assert.deepEqual([await answers(right), await answers(right, { pin })], [['v2'], ['v2']])
     const sources = JSON.stringify(await right.source('k'))
@@ -355,12 +355,12 @@ describe('after a partition', () => {
     network.partition(network.nodes.slice(0, 2))
     await network.advance('20s')
     await left.deploy('j', { code: v2, ...asAnn })
-    await right.put('j', { value: { text: 'concurrent' }, ...ofAnn })
+    await right.put('j', { value: { text: 'concurrent' }, update: true, ...ofAnn })
     await all.heal()
     assert.deepEqual(await answers(right, ofAnn, 'j'), ['v2'])
     await right.deploy('j', { code: version('v4'), ...asBen, adopt: true })
     assert.deepEqual(await answers(right, ofAnn, 'j'), ['v2'])
-    await right.delete('j', ofAnn)
+    await right.delete('j', { ...ofAnn, ...asAnn })
     assert.deepEqual(await answers(right, {}, 'j'), ['v4'])
   })
 
@@ -373,7 +373,7 @@ describe('after a partition', () => {
     await using all = await split(ticking('old'))
     await all.left.deploy('k', { code: ticking('fixed'), ...asAnn })
     // With more writes, this side's version comes last.
-    for (const text of 'abcdefgh') await all.right.put('k', { value: { text } })
+    for (const text of 'abcdefgh') await all.right.put('k', { value: { text }, update: true })
     await all.heal()
     const since = all.network.time
     await all.network.advance('3m')
@@ -386,11 +386,11 @@ describe('after a partition', () => {
       await using all = await split(version('old', 'onDelete() { return false }'))
       const { left, right } = all
       await left.deploy('k', { code: v2, ...asAnn })
-      if (isEarly) await left.delete('k')
-      await right.put('k', { value: { text: 'concurrent' } })
+      if (isEarly) await left.delete('k', asAnn)
+      await right.put('k', { value: { text: 'concurrent' }, update: true })
       await all.heal()
       assert.deepEqual(await answers(right), ['v2'])
-      await right.delete('k')
+      await right.delete('k', asAnn)
       assert.equal((await right.get('k')).found, false)
       await right.put('k', { value: 'free' })
       assert.deepEqual(await answers(left), ['free'])
@@ -420,7 +420,7 @@ describe('after a partition', () => {
     const { network, left, right } = all
     await left.deploy('k', { code, ...asAnn, handTo: ben.publicKey })
     await left.deploy('k', { code, ...asBen, adopt: true })
-    await right.put('k', { value: { text: 'update' } })
+    await right.put('k', { value: { text: 'update' }, update: true })
     await network.advance('20s')
     await all.heal()
     assert.equal((await right.get('k', ofBen)).siblings, undefined)

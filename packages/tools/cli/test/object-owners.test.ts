@@ -60,7 +60,6 @@ test('an owner creates, fixes, hands on and deletes an object, and readers deman
   for (const key of ['deployed', 'put']) assert.ok((await halley('inspect', key)).includes(ann.id))
   await halley('deploy', 'plain', v1)
   assert.match(await halley('get', 'plain', '--owned-by', ann.id), /belongs to no key/)
-  assert.match(await halley('put', 'plain', '--value', '1', '--ttl', '1h'), /--ttl has had no effect/)
 
   assert.match(
     await halley('put', 'k', '--code', v1, '--value', '{"n": 1}', '--owned', ...ann.flags),
@@ -82,7 +81,7 @@ test('an owner creates, fixes, hands on and deletes an object, and readers deman
   for (const command of [
     ['delete', 'k'],
     ['set', 'k', '1'],
-    ['put', 'k', '--value', '1'],
+    ['put', 'k', '--value', '1', '--update'],
     ['deploy', 'k', v1]
   ])
     assert.match(await halley(...command, '--owned-by', ben.id), /nothing was run/)
