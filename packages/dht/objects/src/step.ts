@@ -282,12 +282,14 @@ const HOW_REFUSED = {
   onDelete: '. It permits a delete only by returning true'
 }
 
-/** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
-export function failPut({ failure }: Failed, whose: 'stored' | 'new'): Step & { do: 'fail' } {
+/** The step that fails a deploy, because its code has failed. The message says that this was not the stored code. */
+export function failDeploy({ failure }: Failed): Step {
   if (NOT_THE_HANDLERS_FAULT.has(failure.code)) return { do: 'fail', failure }
   const { code, message, details } = failure
-  const place = whose === 'new' ? 'in the new code' : 'in the code that is stored, not in the new one'
-  return { do: 'fail', failure: { code, message: `${message} (${place})`, details: { ...details, whose } } }
+  return {
+    do: 'fail',
+    failure: { code, message: `${message} (in the new code)`, details: { ...details, whose: 'new' } }
+  }
 }
 
 /** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */

@@ -56,11 +56,7 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
   ],
   [
     READ,
-    [
-      ...inBothSpaces('GET', '', '/inspect', '/source', '/watch'),
-      'GET /v1/classes',
-      'GET /v1/releases'
-    ]
+    [...inBothSpaces('GET', '', '/inspect', '/source', '/watch'), 'GET /v1/classes', 'GET /v1/releases']
   ],
   [[...READ, 'owned'], under('GET /v1/owned/:key', '', '/watch')],
   [

@@ -27,7 +27,8 @@ test('with a secret, any node replaces the code of an object whose owner is lost
       assert.deepEqual((await space.get('concert')).value, [2 + at, 1])
     }
   // A put needs only the right `write`, so it must not change the code.
-  for (const space of spacesAt('b')) await assert.rejects(space.put('concert', edition(9)), { code: 'REFUSED' })
+  for (const space of spacesAt('b'))
+    await assert.rejects(space.put('concert', edition(9)), { code: 'REFUSED' })
 })
 
 test('while the secret is optional, another node may not deploy', async () => {

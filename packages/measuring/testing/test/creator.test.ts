@@ -232,6 +232,28 @@ describe('after a partition', () => {
     assert.equal((await author.delete('k')).found, true)
   })
 
+  test("a rival with other code outlasts the object's delete, unless that is forced", async () => {
+    for (const force of [false, true]) {
+      await using network = await createTestNetwork({
+        open: true,
+        nodes: 4,
+        allowExport: ['n0'],
+        story: false
+      })
+      const [author, rival] = [network.nodes[0]!, await network.join()]
+      await whileApart(network, [rival], async () => {
+        await author.put('k', { code: safe() })
+        await rival.put('k', { code: FIX, r: 1, w: 1 })
+      })
+      await author.delete('k', { force })
+      const { versions } = await author.inspect('k')
+      assert.equal(
+        versions.some(({ kind }) => kind === 'value'),
+        !force
+      )
+    }
+  })
+
   test('of two objects that the homes cannot rank, each creator changes only its own', async () => {
     await using network = await createTestNetwork({ open: true, nodes: 4, n: 4, r: 1, w: 2, story: false })
     const [left, , right] = network.nodes as Nodes

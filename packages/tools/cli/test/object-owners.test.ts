@@ -120,12 +120,21 @@ test('an owner creates, fixes, hands on and deletes an object, and readers deman
     [403, 400, 200, 412, 200]
   )
 
+  await client.ordered.put('sender', { code: 'export default { onPut() { comet.send("secret").note() } }' })
+  const outboxFor = async (token: string) =>
+    (await captured('inspect', 'sender', '--ordered', '--node', gateway.url, '--token', token)).out
+  assert.match(await outboxFor(OPERATOR), /note to secret/)
+  assert.match(await outboxFor(READER), /only the creator and operators see the sends/)
+
   assert.match(await halley('delete', 'put'), /only the key .* can delete/)
   assert.match(await halley('delete', 'put', ...ann.flags), /deleted put/)
   await assert.rejects(client.delete('k'), { code: 'NOT_OWNER' })
   assert.equal((await client.delete('k', { ownerKey })).found, true)
 
-  assert.match(await (await http('deployed?force=true', { method: 'DELETE' }, WRITER)).text(), /RIGHT_MISSING/)
+  assert.match(
+    await (await http('deployed?force=true', { method: 'DELETE' }, WRITER)).text(),
+    /RIGHT_MISSING/
+  )
   assert.match(await halley('delete', 'deployed', '--force'), /deleted deployed/)
   const signer = createClient({ nodes: [gateway.url], token: OPERATOR, user: await createUser() })
   t.after(() => signer.close())

@@ -5,7 +5,7 @@ import { afterUpgrades } from '../distinct-versions.ts'
 import { dotsOf } from '../edits.ts'
 import type { Failed } from '../invocation.ts'
 import { exceedsRecord, siblingsFull } from '../size-limits.ts'
-import { type EventFacts, failPut, type Step } from '../step.ts'
+import { type EventFacts, failDeploy, type Step } from '../step.ts'
 import { afterMerge } from './merge.ts'
 
 /**
@@ -25,7 +25,7 @@ export function afterDeployMerge(
     const fewer = merged.live.flatMap((version) => editOf(merged, version, edits) ?? [])
     // The owner has to correct onMerge then, and would learn nothing from the size.
     const failed = outcomes.findLast(({ ok }) => !ok) as Failed | undefined
-    return failed !== undefined && exceedsRecord(record, fewer) ? failPut(failed, 'new') : commit(fewer)
+    return failed !== undefined && exceedsRecord(record, fewer) ? failDeploy(failed) : commit(fewer)
   })
 }
 

@@ -33,7 +33,7 @@ import { isCreator, notCreator } from '../creator.ts'
 import { dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
 import { asClaimed, changesHands, deployRefusal, needsAdoption } from '../owners.ts'
-import { type EventFacts, failPut, invoke, localChange, type Step } from '../step.ts'
+import { type EventFacts, failDeploy, invoke, localChange, type Step } from '../step.ts'
 import { conversionsAfter, missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
@@ -53,7 +53,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   // The outcomes come in this order: [load], and the upgrade of each version that is replaced.
   const [loaded] = outcomes
   if (loaded === undefined) return invoke(facts, code, 'load', {})
-  if (!loaded.ok) return failPut(loaded, 'new')
+  if (!loaded.ok) return failDeploy(loaded)
   const invalid = handlersInvalid(loaded, request)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
 
@@ -70,7 +70,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)
     if ('next' in upgraded) return upgraded.next
     const outcome = withUpgradedFields(facts.key, version, upgraded.outcome)
-    if (!outcome.ok) return failPut(outcome, 'new')
+    if (!outcome.ok) return failDeploy(outcome)
     at += upgraded.runs
     unconverted ??= upgraded.unconverted
     // That version stays behind, so that it does not keep the owner from deploying to the others.
