@@ -64,33 +64,15 @@ describe('a watcher', () => {
   })
 })
 
-const COUNTER = `export default {
-  reads: 0,
-  value: 'x',
-  onGet(caller) { this.reads++; return { value: this.value, reads: this.reads, watching: caller.watching === true } },
-  onUpdate(incoming) { this.value = incoming.value }
-}`
-
 describe('an object with onGet', () => {
-  it('answers each watcher, and what it changes for later states is discarded', async (t) => {
-    const { client } = clusterOf(t, {}).member(0)
-    await client.put('k', { code: COUNTER })
-    const all = [client.watch('k'), client.watch('k', { payload: 1 })]
-    for (const [at, changes] of all.entries())
-      assert.deepEqual((await next(changes)).value, { value: 'x', reads: at + 1, watching: false })
-    await client.put('k', { value: { value: 'y' } })
-    for (const changes of all) await until(changes, ({ value }) => (value as { value: string }).value === 'y')
-    // Of all gets for the watchers, only the first one of each counts.
-    assert.deepEqual((await client.get('k')).value, { value: 'y', reads: 3, watching: false })
-    for (const changes of all) await changes.return()
-  })
-
-  it('that deletes itself when it is read shows itself to one watcher, and then its end', async (t) => {
+  it('that deletes itself when it is read shows nothing to a watcher, and is still there for a get', async (t) => {
     const { client } = clusterOf(t, {}).member(0)
     await client.put('k', { code: `export default { onGet() { comet.deleteSelf(); return 'secret' } }` })
     const changes = client.watch('k')
-    assert.equal((await next(changes)).value, 'secret')
-    assert.equal((await next(changes)).found, false)
+    const { value, error } = await next(changes)
+    assert.deepEqual([value, error?.code], [undefined, 'METHOD_WRITES'])
+    assert.equal((await client.get('k')).value, 'secret')
+    assert.equal((await next(changes)).error, undefined)
     await changes.return()
   })
 
@@ -100,10 +82,10 @@ describe('an object with onGet', () => {
     await client.put('k', { code })
     const changes = client.watch('k')
     assert.equal((await next(changes)).value, 'on')
-    await client.put('k', { value: { on: false } })
+    await client.put('k', { value: { on: false }, update: true })
     const { error, value } = await next(changes)
     assert.deepEqual([error?.code, value], ['HANDLER_THREW', 'on'])
-    await client.put('k', { value: { on: true } })
+    await client.put('k', { value: { on: true }, update: true })
     assert.equal((await next(changes)).error, undefined)
     await changes.return()
   })

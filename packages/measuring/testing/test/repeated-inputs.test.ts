@@ -11,7 +11,7 @@ describe('the upgrade of a write that was made after the deploy', () => {
     await using k = await twoSides('export default { times: [], onUpdate() { this.times.push(Date.now()) } }')
     await k.split()
     await k.left.deploy('k', {
-      code: `export default { onUpgrade({ times }) { const now = Date.now(); ${onUpgrade} }, ${more} }`
+      code: `export default { onUpgrade({ times }) { delete this.times; const now = Date.now(); ${onUpgrade} }, ${more} }`
     })
     const { value: deployed } = await k.left.get('k')
     await k.network.advance('20m')

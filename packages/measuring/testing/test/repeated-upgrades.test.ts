@@ -31,7 +31,7 @@ const failuresOf = async ({ left }: Sides) =>
   (await left.inspect('k')).versions.flatMap(({ upgradeFailure }) => upgradeFailure?.message ?? [])
 
 describe('a write that has missed a conversion', () => {
-  const RENAME = 'onUpgrade({ list }) { this.items = list }'
+  const RENAME = 'onUpgrade({ list }) { this.items = list; delete this.list }'
   const ANY_SHAPE = 'onUpgrade({ list, items }) { this.items = list ?? items }'
 
   for (const [merging, merge] of [
@@ -191,13 +191,13 @@ describe('a write that has missed a conversion', () => {
     )
     const titled = (...more: string[]) =>
       cart('items', 'title: ""', 'onGet() { return [this.title, ...this.items] }', ...more)
-    const renaming = titled('onUpgrade({ items, name }) { this.items = items; this.title = name }')
+    const renaming = titled('onUpgrade({ name }) { this.title = name; delete this.name }')
 
     for (const [how, more, answers] of [
       ['is merged', [union('items')], [['Groceries', 'cake', 'tea']]],
       [
         'is merged if the last code drops the property',
-        [union('items'), 'onUpgrade({ items }) { this.items = items }'],
+        [union('items'), 'onUpgrade() { this.title = ""; delete this.name }'],
         [['', 'cake', 'tea']]
       ],
       [

@@ -104,7 +104,12 @@ test('a deploy that moves a field keeps the writes of both sides', async () => {
   for (const n of [1, 2]) await act(sides.left, TAG, n)
   await act(sides.left, COUNT, 10)
   await sides.split()
-  const onUpgrade = 'onUpgrade({ count, tags }) { this.stats.hits = count; this.labels = tags }'
+  const onUpgrade = `onUpgrade({ count, tags }) {
+    this.stats.hits = count
+    this.labels = tags
+    delete this.count
+    delete this.tags
+  }`
   const action = 'this.stats.hits++; this.labels.delete(1)'
   await sides.left.deploy('k', {
     code: objectWith('stats: { hits: crdt.counter() }, labels: crdt.set()', [action], onUpgrade)
@@ -128,7 +133,7 @@ test('moved counters with equal values are told apart by their order', async () 
   await act(sides.left, star, 10)
   await act(sides.right, like, 1)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ stars: 12, reports: 2 }])
+  assert.deepEqual(await sides.answers(), [{ stars: 12, reports: 2, likes: 2, flags: 2 }])
 })
 
 test('a set that a deploy adds to the entries of a map has its initial elements', async () => {
