@@ -41,6 +41,7 @@ const DISCARDED = [
   ['it', 'const it = [2, 1]', 'it.sort()'],
   ['it', 'const it = []', 'it[1000] = 1'],
   ['it', 'const it = Array(5000).fill(0)', 'it[4321]++'],
+  ['it', 'const it = Array(5000).fill(0)', 'it[4321]++; await comet.get("a"); await comet.get("b")'],
   ['it', 'const it = { a: { b: [{}] } }', 'it.a.b[0].c = 1'],
   ['it', 'const it = { a: 1 }', 'delete it.a'],
   ['it', 'const it = Object.create(null)', 'it[7] = 1'],
@@ -55,7 +56,7 @@ const DISCARDED = [
   ['it', 'Array.prototype.toLocaleString; const it = []', 'it.push(1)'],
   ['it', 'const it = { n: 0 }', 'it.n++; this.copy = { ...it }; return it'],
   ['b', 'const a = { odd: 1 }, b = { odd: 1 }', 'this.a = a; a.x = 1; b.y = 1'],
-  ['a', 'const a = { odd: 1 }, b = { odd: 1 }', 'this.b = b; b.x = 1; a.y = 1']
+  ['a', 'const a = { odd: 1 }, b = { odd: 1 }', 'this.odd = a.odd; this.b = b; b.x = 1; a.y = 1']
 ] as const
 
 test('a change that would be discarded fails, and the error names the variable', async () => {

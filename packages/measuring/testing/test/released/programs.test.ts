@@ -7,13 +7,8 @@ import { createTestNetwork } from '../../src/index.ts'
 import { PROGRAMS } from './programs.ts'
 import { type Recording, start } from './run.ts'
 
-/** One wrong result is corrected: those releases stored a URL as `{}`. */
 const recordingOf = (commit: string): Recording =>
-  JSON.parse(
-    gunzipSync(readFileSync(new URL(`${commit}.json.gz`, import.meta.url))).toString(),
-    (name, value) =>
-      name === 'home' ? 'http://a/' : name === 'all' && value[2] ? value.with(2, 'http://a/') : value
-  )
+  JSON.parse(gunzipSync(readFileSync(new URL(`${commit}.json.gz`, import.meta.url))).toString())
 
 /** 0.6.0 to 0.8.0 recorded the same bytes as 3c16245f. */
 const LATER = ['f6bb5149', '3c16245f', '1812450b']
@@ -28,10 +23,21 @@ const releases = [first]
 for (const commit of LATER) releases.push(await open(commit))
 after(() => Promise.all(releases.map(({ network }) => network.close())))
 
+const REFUSED = { failed: 'VALUE_INVALID' }
+
+/** Those releases dropped the private fields of instances. Such calls now fail, and change nothing. */
+const WITH_PRIVATE_FIELDS: Record<string, unknown[]> = {
+  'stores-instances': [REFUSED, REFUSED, REFUSED, REFUSED, { lines: [], links: { home: 'http://a/' } }],
+  'object-stores-instances': [REFUSED],
+  'uses-all-actions': [REFUSED, {}],
+  'many-instances': [REFUSED]
+}
+
 for (const name of Object.keys(PROGRAMS))
   for (const { commit, recording, run } of releases)
     test(`${name}, as ${commit} has compiled it`, async () => {
-      assert.deepEqual(await run(name, recording[name]!.bundles), recording[name]!.results)
+      const { bundles, results } = recording[name]!
+      assert.deepEqual(await run(name, bundles), WITH_PRIVATE_FIELDS[name] ?? results)
     })
 
 test('a bundle of 0.2.0 can empty a field, and refill it from the previous state', async () => {
