@@ -107,5 +107,8 @@ function checkDocumentTimers(chain: readonly Declared[]): void {
   const at = chain.findIndex(({ node }) => node.id?.name === 'YDocument')
   for (const { module, member } of membersIn(chain.slice(0, Math.max(at, 0))))
     if ('key' in member && keyOf(member) === 'onTimer' && !module.textOf(member).includes('super.onTimer'))
-      throw module.mistake(member, 'call super.onTimer(tick) in this onTimer, or the document is never compacted')
+      throw module.mistake(
+        member,
+        'call super.onTimer(tick) in this onTimer, or the document is never compacted'
+      )
 }
