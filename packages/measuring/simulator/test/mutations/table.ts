@@ -406,11 +406,11 @@ const WATCHING: readonly Mutation[] = [
     replace: ''
   },
   {
-    what: 'keeps what onGet changes for a watcher',
+    what: 'shows a watcher the answer of an onGet that changes the object',
     caughtBy: 'a-watched-counter.txt',
     file: 'dht/objects/src/events/get.ts',
-    find: '!request.alone && !isForWatcher(request)',
-    replace: '!request.alone'
+    find: 'facts.outcomes.map(unlessChanging)',
+    replace: 'facts.outcomes'
   }
 ]
 
@@ -820,7 +820,7 @@ export const BYSTANDERS: readonly Mutation[] = [
   },
   {
     what: 'takes a stored merge for a write',
-    caughtBy: 'ticks-across-a-partition.txt',
+    caughtBy: 'merged-alone-and-deleted.txt',
     file: 'dht/objects/src/edits.ts',
     find: 'if (dot === UNSTORED)',
     replace: 'if (true)'
