@@ -466,7 +466,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'deletes more than the context covers',
-    caughtBy: 178,
+    caughtBy: 'one-of-two-deleted.txt',
     file: 'dht/objects/src/events/delete.ts',
     find: 'isCovered(context, one)',
     replace: 'true'
@@ -685,7 +685,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'purges a copy although only some of its versions were deleted',
-    caughtBy: 'granted-on-a-slow-disk.txt',
+    caughtBy: 'one-of-two-deleted.txt',
     file: 'dht/model/src/record/siblings.ts',
     find: 'if (at === undefined) return undefined\n',
     replace: 'if (at === undefined) continue\n'
