@@ -53,7 +53,7 @@ test('a node whose objects have used up its CPU keeps nobody out of its topic, n
   for (let count = 0; key === ''; count++)
     if ((await ann.client.inspect(`work ${count}`)).coordinator === coordinator) key = `work ${count}`
   await ann.client.put(key, { code })
-  await untilRefused('BUDGET_EXCEEDED', () => ann.client.put(key, { value: 1 }))
+  await untilRefused('BUDGET_EXCEEDED', () => ann.client.put(key, { value: 1, update: true }))
   for (const [at, member] of [ben, ann, ann].entries()) await announce(member, `peer ${at}`)
 })
 
