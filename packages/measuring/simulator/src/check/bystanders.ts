@@ -6,12 +6,12 @@
 // 2. A merge takes no timer from an outranked rival.
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
-import { type Dot, decodeValue, type Key, type ObjectRecord, type Sibling } from '@halley/model'
+import { type Dot, decodeValue, type Key, type ObjectRecord, outrankedIn, type Sibling } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { programOf, REHEARSED, TICKING } from '../world/programs.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
-import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
+import { EVER_MS, forgetsWithin, holds, knows, nameOf } from './versions.ts'
 
 const check = 'bystanders'
 
@@ -42,7 +42,7 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
   // A vector that was pruned no longer knows the put.
   if (forgetsWithin(EVER_MS, plan)) return () => false
   const puts = new Map<string, Dot>()
-  const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context'] }[]>()
+  const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context']; left: string[] }[]>()
   for (const operation of operations) {
     const [{ request }, success] = [operation, successOf(operation)]
     if (request.op !== 'put' && request.op !== 'delete') continue
@@ -50,7 +50,11 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     if (success === undefined || dot === undefined) continue
     puts.set(`${request.key} ${tagOf(request)}`, dot)
     const seen = request.context ?? (request.op === 'delete' ? success.context : {})
-    writes.getOrInsert(request.key, []).push({ dot, seen })
+    // An update does not reach an outranked rival, even if its client has seen that.
+    const { record } = stores.find((one) => one.key === request.key && holds(one.record, dot)) ?? {}
+    const rivals = record?.siblings.filter(({ born }) => outrankedIn(record).has(born)) ?? []
+    const left = request.op === 'put' ? rivals.flatMap(({ state }) => tagsIn(state)) : []
+    writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
   // A put that two coordinators have carried out has a second version, which its client does not know.
   const times = new Map<string, Set<number>>()
@@ -62,7 +66,9 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     const put = puts.get(`${key} ${tag}`)
     if (put === undefined || times.getOrInsertComputed(`${key} ${tag}`, () => new Set()).size > 1)
       return false
-    return writes.getOrInsert(key, []).some(({ dot, seen }) => knows(seen, put) && knows(context, dot))
+    return writes
+      .getOrInsert(key, [])
+      .some(({ dot, seen, left }) => knows(seen, put) && knows(context, dot) && !left.includes(tag))
   }
 }
 

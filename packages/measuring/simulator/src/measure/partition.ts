@@ -36,7 +36,12 @@ export function measurePartition(options: typeof PARTITION_DEFAULTS): Results {
   const outcome = { answered: 0, failed: 0 }
   const put = (key: Key, text: string, from: readonly string[]): void => {
     const answered = ({ ok }: ClientResponse) => outcome[ok ? 'answered' : 'failed']++
-    world.ask(prng.pick(from), 'writer', { op: 'put', key, value: encodeValue(text), context: {} }, { answered })
+    world.ask(
+      prng.pick(from),
+      'writer',
+      { op: 'put', key, value: encodeValue(text), context: {} },
+      { answered }
+    )
     world.agenda.pass(PUT_EVERY_MS)
   }
   for (const key of keys) put(key, `${key} first`, live)

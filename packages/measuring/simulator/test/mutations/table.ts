@@ -82,7 +82,7 @@ const BATCHES: readonly Mutation[] = [
   },
   {
     what: 'answers the calls of a batch before their entry is committed',
-    caughtBy: 93,
+    caughtBy: 3,
     file: 'ordered/order/src/objects/store.ts',
     find: 'for (const release of held) leader.afterCommit(release)',
     replace: 'for (const release of held) release()'
@@ -1034,7 +1034,7 @@ export const RAFT: readonly Mutation[] = [
 const ORDERED: readonly Mutation[] = [
   {
     what: 'keeps its vote in a group although it has lost its disk',
-    caughtBy: 259,
+    caughtBy: 5,
     file: 'ordered/order/src/groups/local-groups.ts',
     find: 'const joined = this.groupAt(index, epoch)',
     replace: `if (message.type === 'raft' && message.rpc.type === 'vote' && !this.#places.has(index)) {
@@ -1087,7 +1087,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'forgets the sessions when it becomes the leader',
-    caughtBy: 2,
+    caughtBy: 3,
     file: 'ordered/order/src/objects/sessions.ts',
     find: 'const value = this.#view.read(key)',
     replace: 'const value = undefined as Uint8Array | undefined'
