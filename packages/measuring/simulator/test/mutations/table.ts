@@ -224,7 +224,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'passes a refusal on although an earlier coordinator may write',
-    caughtBy: 'failed-sync-and-a-refusal.txt',
+    caughtBy: 'a-delete-that-arrived-twice.txt',
     file: 'dht/request-path/src/request/failover.ts',
     find: 'if (!isInDoubt(route)) return failure',
     replace: 'return failure'
@@ -393,7 +393,7 @@ const WATCHING: readonly Mutation[] = [
   },
   {
     what: 'checks a watched key only once',
-    caughtBy: 392,
+    caughtBy: 'rivals-of-a-deleted-object.txt',
     file: 'dht/replication/src/watch/watched-keys.ts',
     find: 'this.#renewBy(watched, now() + this.#renewMs)',
     replace: ''
@@ -431,7 +431,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'needs no permission for a put with conditions',
-    caughtBy: 'a-delete-that-arrived-twice.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return edits.length > 0',
     replace: 'return edits.length < 0'
@@ -459,7 +459,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'answers a context that covers what the client has not seen',
-    caughtBy: 'a-merge-that-yields-late.txt',
+    caughtBy: 'failed-sync-and-a-refusal.txt',
     file: 'dht/objects/src/edits.ts',
     find: 'hasUnseen ? known : context',
     replace: 'context'
@@ -525,7 +525,7 @@ const MODEL: readonly Mutation[] = [
   },
   {
     what: 'brings back what was superseded',
-    caughtBy: 'a-merge-that-yields-late.txt',
+    caughtBy: 'duplicate-get-refused.txt',
     file: 'dht/model/src/record/record.ts',
     find: 'if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))',
     replace: 'if (sibling.dot.counter > 0)'
@@ -601,7 +601,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   },
   {
     what: 'drops the entry of a version that still exists',
-    caughtBy: 20,
+    caughtBy: 'superseded-and-back-once-there-was-room.txt',
     file: 'dht/model/src/record/pruning.ts',
     find: 'if (rank < keep || withVersions.has(actor)) return false',
     replace: 'if (rank < keep) return false'
@@ -1059,7 +1059,7 @@ const ORDERED: readonly Mutation[] = [
   },
   {
     what: 'keeps its memberships when it starts on a backup',
-    caughtBy: 38,
+    caughtBy: 82,
     file: 'ordered/order/src/disk/members.ts',
     find: 'return member === undefined ? [] : [[key, MEMBER.encode({ epoch })]]',
     replace: 'return []'
