@@ -40,7 +40,7 @@ describe('a handler that waits', () => {
         call 1 #1 lookup k
       > called 1 #1 one
         resume 1 #1=one
-      > finished 1 accept y
+      > finished 1 keep y
         permit 1
       > permitted 1 yes
         commit 1 [y over a1] as 3.2.2

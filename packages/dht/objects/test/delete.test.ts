@@ -75,7 +75,7 @@ describe('delete: the object may veto', () => {
       it: 'and does not',
       does: 'delete over a1',
       meets: '{a1} a1=x!delete',
-      asks: ['delete x → accept'],
+      asks: ['delete x → keep'],
       ends: 'permit → commit 1 [† over a1] as 3.2.2'
     },
     {
@@ -96,21 +96,21 @@ describe('delete: the object may veto', () => {
       it: 'each for itself; one veto is enough',
       does: 'delete',
       meets: '{a1 b1} a1=x!delete b1=y!delete',
-      asks: ['delete x → accept', 'delete y, local {} → refuse'],
+      asks: ['delete x → keep', 'delete y, local {} → refuse'],
       ends: 'respond 1 REFUSED'
     },
     {
       it: 'one that the context does not cover is not asked',
       does: 'delete over a1',
       meets: '{a1 b1} a1=x!delete b1=y!delete',
-      asks: ['delete x → accept'],
+      asks: ['delete x → keep'],
       ends: 'permit → commit 1 [† over a1] as 3.2.2'
     },
     {
       it: 'equal ones are asked once',
       does: 'delete',
       meets: '{a1 b1} a1=x!delete b1=x!delete',
-      asks: ['delete x → accept'],
+      asks: ['delete x → keep'],
       ends: 'permit → commit 1 [† over a1 b1] as 3.2.2'
     }
   ])

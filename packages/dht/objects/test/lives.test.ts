@@ -48,7 +48,7 @@ describe('an incarnation', () => {
       it: 'continues in what the object accepts, and in its new code',
       does: 'put y!get',
       meets: '{a1} a1=x!update#7',
-      asks: ['load y → accept y', 'update x, incoming y, local {} → accept y'],
+      asks: ['load y → keep y', 'update x, incoming y, local {} → keep y'],
       ends: 'permit → commit 1 [y!get#7 over a1] as 3.2.2'
     },
     {
@@ -113,14 +113,14 @@ describe('what this replica keeps for an incarnation', () => {
       it: 'is kept under the new one by an onPut, which sees nothing of the old',
       does: 'put x!put',
       meets: '{a1} a1=†#1 local=6#1',
-      asks: ['put x → accept x local=7'],
+      asks: ['put x → keep x local=7'],
       ends: 'permit → commit 1 [x!put#new over a1] as 3.2.2 local=7#new'
     },
     {
       it: 'is handed on to what the object accepts',
       does: 'put y',
       meets: '{a1} a1=x!update#7 local=6#7',
-      asks: ['update x, incoming y, local 6 → accept y local=8'],
+      asks: ['update x, incoming y, local 6 → keep y local=8'],
       ends: 'permit → commit 1 [y#7 over a1] as 3.2.2 local=8#7'
     },
     {
@@ -141,7 +141,7 @@ describe('what this replica keeps for an incarnation', () => {
       > reconciled 1 {}
         invoke 1 put x
       > reconciled 2 {}
-      > finished 1 accept x local=1
+      > finished 1 keep x local=1
         permit 1
       > permitted 1 yes
         commit 1 [x!get.update#new] as 3.2.2 local=1#new

@@ -9,21 +9,21 @@ describe('merge: a get', () => {
       it: 'of two versions answers with the one made of them, once that is durable',
       does: 'get',
       meets: '{a1 b1} a1=x!merge b1=y!merge',
-      asks: ['merge a1=x b1=y → accept z'],
+      asks: ['merge a1=x b1=y → keep z'],
       ends: 'permit → commit 1 [z!merge over a1 b1] as 3.2.2'
     },
     {
       it: 'continues with onGet on what the merge made',
       does: 'get',
       meets: '{a1 b1} a1=x!merge.get b1=y!merge.get',
-      asks: ['merge a1=x b1=y → accept z', 'get z → keep reply=hello'],
+      asks: ['merge a1=x b1=y → keep z', 'get z → keep reply=hello'],
       ends: 'permit → commit 1 [z!merge.get over a1 b1] as 3.2.2'
     },
     {
       it: 'writes what onGet changed, not what the merge made before',
       does: 'get',
       meets: '{a1 b1} a1=x!merge.get b1=y!merge.get',
-      asks: ['merge a1=x b1=y → accept z', 'get z → keep w reply=hello'],
+      asks: ['merge a1=x b1=y → keep z', 'get z → keep w reply=hello'],
       ends: 'permit → commit 1 [w!merge.get over a1 b1] as 3.2.2'
     },
     {
@@ -42,14 +42,14 @@ describe('merge: a get', () => {
       it: 'supersedes the equals of what it merged',
       does: 'get',
       meets: '{a1 b1 c1} a1=x!merge b1=x!merge c1=y!merge',
-      asks: ['merge b1=x c1=y → accept z'],
+      asks: ['merge b1=x c1=y → keep z'],
       ends: 'permit → commit 1 [z!merge over a1 b1 c1] as 3.2.2'
     },
     {
       it: 'leaves a tombstone beside it alone',
       does: 'get',
       meets: '{a1 b1 c1} a1=x!merge b1=† c1=y!merge',
-      asks: ['merge a1=x c1=y → accept z'],
+      asks: ['merge a1=x c1=y → keep z'],
       ends: 'permit → commit 1 [z!merge over a1 c1] as 3.2.2'
     },
     {
@@ -62,7 +62,7 @@ describe('merge: a get', () => {
       it: 'leaves a passive version as a sibling',
       does: 'get',
       meets: '{a1 b1 c1} a1=x!merge b1=y c1=w!merge',
-      asks: ['merge a1=x c1=w → accept z'],
+      asks: ['merge a1=x c1=w → keep z'],
       ends: 'permit → commit 1 [z!merge over a1 c1] as 3.2.2'
     },
     {
@@ -87,14 +87,14 @@ describe('merge: a get', () => {
       it: 'does not show the merge what this replica keeps',
       does: 'get',
       meets: '{a1 b1} a1=x!merge b1=y!merge local=7',
-      asks: ['merge a1=x b1=y → accept z local=8'],
+      asks: ['merge a1=x b1=y → keep z local=8'],
       ends: 'permit → commit 1 [z!merge over a1 b1] as 3.2.2'
     },
     {
       it: 'lasts as long as the longest of what it merged',
       does: 'get',
       meets: '{a1 b1} a1=x!merge@900 b1=y!merge@500',
-      asks: ['merge a1=x b1=y → accept z'],
+      asks: ['merge a1=x b1=y → keep z'],
       ends: 'permit → commit 1 [z!merge@900 over a1 b1] as 3.2.2'
     }
   ])
@@ -105,7 +105,7 @@ describe('merge: a get', () => {
       read 1
       > reconciled 1 {a1 b1} a1=x!merge b1=y!merge
       invoke 1 merge a1=x b1=y
-      > finished 1 accept z
+      > finished 1 keep z
       permit 1
       > permitted 1 yes
       commit 1 [z!merge over a1 b1] as 3.2.2
@@ -121,21 +121,21 @@ describe('merge: a put', () => {
       it: 'is decided by what the merge made',
       does: 'put n over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
-      asks: ['merge a1=x b1=y → accept z', 'update z, incoming n → keep w'],
+      asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep w'],
       ends: 'permit → commit 1 [w!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'that the merged object keeps itself against still keeps the merge',
       does: 'put n over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
-      asks: ['merge a1=x b1=y → accept z', 'update z, incoming n → keep'],
+      asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep'],
       ends: 'permit → commit 1 [z!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'that the merged object accepts supersedes all that was merged',
       does: 'put n',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
-      asks: ['merge a1=x b1=y → accept z', 'update z, incoming n → accept n'],
+      asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep n'],
       ends: 'permit → commit 1 [n over a1 b1] as 3.2.2'
     },
     {
@@ -164,14 +164,14 @@ describe('merge: nobody asks', () => {
       it: 'makes one of the versions that met, without leave',
       does: 'merge',
       meets: '{a1 b1} a1=x!merge.get b1=y!merge.get',
-      asks: ['merge a1=x b1=y → accept z'],
+      asks: ['merge a1=x b1=y → keep z'],
       ends: 'commit 1 [z!merge.get over a1 b1] as 3.2.2'
     },
     {
       it: 'makes one of each code',
       does: 'merge',
       meets: '{a1 b1 c1 d1} a1=x!merge b1=y!merge.put c1=v!merge d1=w!merge.put',
-      asks: ['merge a1=x c1=v → accept p', 'merge b1=y d1=w → accept q'],
+      asks: ['merge a1=x c1=v → keep p', 'merge b1=y d1=w → keep q'],
       ends: 'commit 1 [p!merge over a1 c1, q!merge.put over b1 d1] as 3.2.2'
     },
     { it: 'does nothing where one is left', does: 'merge', meets: '{a1 b2} b2=z!merge', ends: 'ended 1' },
@@ -199,7 +199,7 @@ describe('merge: nobody asks', () => {
       > reconciled 1 {a1 b1} a1=x!merge b1=y!merge
       invoke 1 merge a1=x b1=y
       > reconciled 2 {a1 b1} a1=x!merge b1=y!merge
-      > finished 1 accept z
+      > finished 1 keep z
       permit 1
       > permitted 1 yes
       commit 1 [z!merge over a1 b1] as 3.2.2
@@ -221,7 +221,7 @@ describe('merge: nobody asks', () => {
       read 2
       > reconciled 2 {a1 b1} a1=x!merge b1=y!merge
       invoke 2 merge a1=x b1=y
-      > finished 2 accept z
+      > finished 2 keep z
       commit 2 [z!merge over a1 b1] as 3.2.2
       > uncommitted 2 WRITE_QUORUM_UNMET
       ended 2 not

@@ -21,14 +21,14 @@ describe('put over siblings: each decides for itself', () => {
       it: 'all accept: one version is left',
       does: 'put z',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → accept z', 'update y, incoming z, local {} → accept z'],
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z'],
       ends: 'permit → commit 1 [z over a1 b1] as 3.2.2'
     },
     {
       it: 'one accepts, one keeps: the new version stands beside the keeper',
       does: 'put z over a1 b1',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → accept z', 'update y, incoming z, local {} → keep'],
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep'],
       ends: 'permit → commit 1 [z over a1] as 3.2.2'
     },
     {
@@ -42,14 +42,14 @@ describe('put over siblings: each decides for itself', () => {
       it: 'one refuses: nothing happens, whatever the others said',
       does: 'put z',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → accept z', 'update y, incoming z, local {} → refuse'],
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → refuse'],
       ends: 'respond 1 REFUSED'
     },
     {
       it: 'equal versions are asked once, and superseded together',
       does: 'put z',
       meets: '{a1 b1} a1=x!update b1=x!update',
-      asks: ['update x, incoming z → accept z'],
+      asks: ['update x, incoming z → keep z'],
       ends: 'permit → commit 1 [z over a1 b1] as 3.2.2'
     },
     {
@@ -74,7 +74,7 @@ describe('put over siblings: each decides for itself', () => {
       it: 'a keeper that changed is written beside the new version',
       does: 'put z',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → accept z', 'update y, incoming z, local {} → keep yy'],
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep yy'],
       ends: 'permit → commit 1 [yy!update over b1, z over a1] as 3.2.2'
     }
   ])
@@ -211,7 +211,7 @@ describe('put: the quorum of what it replaces', () => {
       it: 'also where the object decides',
       does: 'put y',
       meets: '{a1} a1=x!update/5.3.4',
-      asks: ['update x, incoming y → accept y'],
+      asks: ['update x, incoming y → keep y'],
       ends: 'permit → commit 1 [y/5.3.4 over a1] as 5.3.4'
     },
     {

@@ -15,7 +15,7 @@ describe('put over nothing', () => {
       it: 'stores what onPut accepted',
       does: 'put x!put',
       meets: '{}',
-      asks: ['put x → accept y'],
+      asks: ['put x → keep y'],
       ends: 'permit → commit 1 [y!put#new] as 3.2.2'
     },
     {
@@ -43,7 +43,7 @@ describe('put over nothing', () => {
       it: 'stores the local state that onPut left',
       does: 'put x!put',
       meets: '{}',
-      asks: ['put x → accept x local=7'],
+      asks: ['put x → keep x local=7'],
       ends: 'permit → commit 1 [x!put#new] as 3.2.2 local=7#new'
     }
   ])
@@ -121,7 +121,7 @@ describe('put over what is no longer there', () => {
       it: 'is a creation: onPut decides, and knows nothing of the local state that was there',
       does: 'put x!put',
       meets: '{a1} a1=†',
-      asks: ['put x → accept x'],
+      asks: ['put x → keep x'],
       ends: 'permit → commit 1 [x!put#new over a1] as 3.2.2 local=none'
     }
   ])
@@ -157,7 +157,7 @@ describe('put over a passive object', () => {
       it: 'with code is loaded, not asked: there is nobody to ask',
       does: 'put y!put over a1',
       meets: '{a1} a1=x',
-      asks: ['load y → accept y'],
+      asks: ['load y → keep y'],
       ends: 'permit → commit 1 [y!put over a1] as 3.2.2'
     },
     {
@@ -175,14 +175,14 @@ describe('put over an active object: the old one decides', () => {
       it: 'accept stores what came, also without a context',
       does: 'put y',
       meets: '{a1} a1=x!update',
-      asks: ['update x, incoming y → accept y'],
+      asks: ['update x, incoming y → keep y'],
       ends: 'permit → commit 1 [y over a1] as 3.2.2'
     },
     {
       it: 'accept is how code is upgraded',
       does: 'put y!get',
       meets: '{a1} a1=x!update',
-      asks: ['load y → accept y', 'update x, incoming y, local {} → accept y'],
+      asks: ['load y → keep y', 'update x, incoming y, local {} → keep y'],
       ends: 'permit → commit 1 [y!get over a1] as 3.2.2'
     },
     {
@@ -253,35 +253,35 @@ describe('put: how many handlers its code may define', () => {
       it: 'as many as a record may name, with names as long as it may hold',
       does: `put x!${max}`,
       meets: '{}',
-      asks: ['put x → accept x'],
+      asks: ['put x → keep x'],
       ends: `permit → commit 1 [x!${max}#new] as 3.2.2`
     },
     {
       it: 'one more is refused, whatever onPut decided',
       does: `put x!${code(HANDLERS + 1)}`,
       meets: '{}',
-      asks: ['put x → accept x local=7'],
+      asks: ['put x → keep x local=7'],
       ends: 'respond 1 CODE_INVALID'
     },
     {
       it: 'so is a longer name',
       does: `put x!${tooLong}`,
       meets: '{}',
-      asks: ['put x → accept x'],
+      asks: ['put x → keep x'],
       ends: 'respond 1 CODE_INVALID'
     },
     {
       it: 'and an upgrade, without bothering the object that is there',
       does: `put y!${code(HANDLERS + 1)}`,
       meets: '{a1} a1=x!update',
-      asks: ['load y → accept y'],
+      asks: ['load y → keep y'],
       ends: 'respond 1 CODE_INVALID'
     },
     {
       it: 'and one over a passive object',
       does: `put y!${tooLong} over a1`,
       meets: '{a1} a1=x',
-      asks: ['load y → accept y'],
+      asks: ['load y → keep y'],
       ends: 'respond 1 CODE_INVALID'
     }
   ])

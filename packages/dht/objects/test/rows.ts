@@ -8,7 +8,7 @@ export interface Row {
   /** `put x over a1`, `get payload`, `delete` */
   readonly does: string
   readonly meets: string
-  /** `put x → accept x`: what a handler is asked, and what it decides. */
+  /** `put x → keep x`: what a handler is asked, and what it decides. */
   readonly asks?: readonly string[]
   /** `permit → commit …` where leave has to be asked for before. */
   readonly ends: string

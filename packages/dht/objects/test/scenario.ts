@@ -4,7 +4,7 @@
 //     read 1
 //   > reconciled 1 {a1} a1=x!update     the quorum's answer: an object whose code defines onUpdate
 //     invoke 1 update x, incoming y
-//   > finished 1 accept y               what the handler decided
+//   > finished 1 keep y               what the handler decided
 //     permit 1                          the put has not named x: does its asker still wait?
 //   > permitted 1 yes
 //     commit 1 [y over a1] as 3.2.2
@@ -43,7 +43,7 @@ import {
 } from '../../model/test/words.ts'
 import type { Call, CallResult, Waiting } from '../src/calls.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
-import type { Invocation, Outcome, Succeeded } from '../src/invocation.ts'
+import type { Decision, Invocation, Outcome, Succeeded } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
 import type { TurnRequest } from '../src/turn-request.ts'
@@ -214,7 +214,7 @@ function copyOf(text: string) {
   return { record: record(versions), local: packLocal(life(born), encodeValue(local as string)) }
 }
 
-// `accept y`, `keep`, `keep y` (changed), `refuse`, `fails CODE`; then any of `reply=r local=7 deleteSelf`
+// `keep`, `keep y` (changed), `refuse`, `fails CODE`; then any of `reply=r local=7 deleteSelf`
 function outcomeOf([decision, ...words]: string[], invocation: Invocation | undefined): Outcome {
   if (decision === 'fails') {
     return { ok: false, failure: { code: words[0] as string, message: '' }, usage: NO_USAGE }
@@ -228,7 +228,7 @@ function outcomeOf([decision, ...words]: string[], invocation: Invocation | unde
   const local = named('local')
   return {
     ok: true,
-    decision: decision as 'keep',
+    decision: decision as Decision,
     state: state === undefined ? (invocation?.state ?? encodeValue({})) : encodeValue(state),
     stateChanged: state !== undefined && decision === 'keep',
     local: local ?? invocation?.local ?? encodeValue({}),

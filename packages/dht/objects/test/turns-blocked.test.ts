@@ -70,7 +70,7 @@ describe('turns: leave to supersede what the client has not named', () => {
         read 1
       > reconciled 1 {a1} a1=x!delete
         invoke 1 delete x
-      > finished 1 accept
+      > finished 1 keep
         permit 1
       > permitted 1 yes
         commit 1 [† over a1] as 3.2.2

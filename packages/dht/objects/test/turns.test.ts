@@ -207,7 +207,7 @@ describe('turns: answers that nobody waits for', () => {
     scenario(`
       > arrive 1 put y!put
         read 1
-      > finished 1 accept y
+      > finished 1 keep y
       > committed 1 {a1} a1=y as a1
       > uncommitted 1 WRITE_QUORUM_UNMET
       > refreshed 1 {a1} a1=y
@@ -218,7 +218,7 @@ describe('turns: answers that nobody waits for', () => {
       > refreshed 1 {a1} a1=y
       > finished 1 refuse
         respond 1 REFUSED
-      > finished 1 accept y
+      > finished 1 keep y
       > unread 1 READ_QUORUM_UNMET
       > unread 7 READ_QUORUM_UNMET
     `)
