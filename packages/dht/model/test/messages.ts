@@ -230,7 +230,7 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
       ...{ type: 'response', id: 8 },
       response: {
         ...{ ...answered, op: 'put', dots: [dot('a2')], signed: true, value, code: 'ab'.repeat(32) },
-        ...{ codeKept: true, concurrent: [dot('a2'), dot('b1')] }
+        concurrent: [dot('a2'), dot('b1')]
       }
     }
   ],

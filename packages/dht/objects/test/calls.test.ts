@@ -32,7 +32,7 @@ describe('a handler that waits', () => {
 
   it('commits what it changed when it finishes, and nothing where it fails after its calls', () => {
     scenario(`
-      > arrive 1 put y over a1
+      > arrive 1 put y update over a1
         read 1
       > reconciled 1 {a1} a1=x!update
         invoke 1 update x, incoming y
@@ -43,7 +43,7 @@ describe('a handler that waits', () => {
       > finished 1 keep y
         permit 1
       > permitted 1 yes
-        commit 1 [y over a1] as 3.2.2
+        commit 1 [y!update over a1] as 3.2.2
       > committed 1 {a2} a2=y as a2
         respond 1 ok {a2} wrote a2
       > arrive 2 get
@@ -445,7 +445,7 @@ describe('a get for a watcher', () => {
 describe('replies to earlier callers', () => {
   it('leave when what their event changed is durable, before the event is answered', () => {
     scenario(`
-      > arrive 1 put y over a1
+      > arrive 1 put y update over a1
         read 1
       > reconciled 1 {a1} a1=x!update
         invoke 1 update x, incoming y

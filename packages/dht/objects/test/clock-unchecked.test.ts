@@ -42,7 +42,7 @@ describe('while the first pong is in flight, a coordinator', () => {
     assert.equal(fullReads(get, expiring), 1)
     assert.equal(fullReads({ ...put, expiresAt: 500 }, plain), 1)
     assert.equal(fullReads(get, withCode), 1)
-    assert.equal(fullReads({ ...put, code: 'export default {}' }, plain), 1)
+    assert.equal(fullReads({ ...put, code: 'export default {}' }, record('{}')), 1)
   })
   it('does not for a plain value, a single copy or an ordered object', () => {
     assert.equal(fullReads(put, plain), 0)

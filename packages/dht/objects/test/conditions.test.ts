@@ -73,7 +73,7 @@ describe('a put over the object as the client saw it', () => {
     { it: 'fails where it has expired', does: 'put z if a1', meets: '{a1} a1=x@99', ends: FAILS },
     {
       it: 'still asks the object, which decides',
-      does: 'put y if a1',
+      does: 'put y update if a1',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → refuse'],
       ends: 'respond 1 REFUSED'

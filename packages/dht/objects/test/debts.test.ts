@@ -16,7 +16,7 @@ const DELETE = { op: 'delete', key: 'k' } as const
 
 /** 8,025 µs. */
 const RAN = {
-  ...{ ok: true, decision: 'accept', state: encodeValue({}), stateChanged: false },
+  ...{ ok: true, decision: 'keep', state: encodeValue({}), stateChanged: false },
   ...{ local: encodeValue({}), localChanged: false, deleteSelf: false, handlers: [] },
   usage: { instructions: 0, steps: 2_000_000, memory: 0 }
 } as unknown as Outcome
@@ -169,10 +169,10 @@ describe('the owner of an object whose budget is used up', () => {
     assert.equal(node.count.mended, 1)
   })
 
-  it('may put it again, also when its own budget is used up, once every few seconds', () => {
+  it('may deploy to it, also when its own budget is used up, once every few seconds', () => {
     const node = new Node({ ownerCpuMs: 5 })
     node.spendOnWrite()
-    const put = { op: 'put', key: 'k', code: 'export default {}' } as const
+    const put = { op: 'put', key: 'k', code: 'export default {}', over: 'deploy' } as const
     assert.equal(node.event({ ...put, key: 'l' }, { id: 'ann' }), 'permit')
     assert.equal(node.event(put, { id: 'ann' }), 'BUDGET_EXCEEDED')
     node.pass(5_000)

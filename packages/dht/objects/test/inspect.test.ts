@@ -28,7 +28,7 @@ function inspected(answers: [string, ObjectRecord | undefined][], list = 'ABCDEF
 describe('inspect', () => {
   it('asks everyone, runs no handler, and waits for no turn before it', () => {
     scenario(`
-      > arrive 1 put y
+      > arrive 1 put y update
         read 1
       > reconciled 1 {a1} a1=x!update
         invoke 1 update x, incoming y

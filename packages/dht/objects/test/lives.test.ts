@@ -40,16 +40,9 @@ describe('an incarnation', () => {
     },
     {
       it: 'continues in what is put beside it',
-      does: 'put y',
+      does: 'put y over nothing',
       meets: '{a1} a1=x#7',
       ends: 'commit 1 [y#7] as 3.2.2'
-    },
-    {
-      it: 'continues in what the object accepts, and in its new code',
-      does: 'put y!get',
-      meets: '{a1} a1=x!update#7',
-      asks: ['load y → keep y', 'update x, incoming y, local {} → keep y'],
-      ends: 'permit → commit 1 [y!get#7 over a1] as 3.2.2'
     },
     {
       it: 'continues in what the object makes of itself',
@@ -117,11 +110,11 @@ describe('what this replica keeps for an incarnation', () => {
       ends: 'permit → commit 1 [x!put#new over a1] as 3.2.2 local=7#new'
     },
     {
-      it: 'is handed on to what the object accepts',
-      does: 'put y',
+      it: 'stays with the object through an update',
+      does: 'put y update',
       meets: '{a1} a1=x!update#7 local=6#7',
       asks: ['update x, incoming y, local 6 → keep y local=8'],
-      ends: 'permit → commit 1 [y#7 over a1] as 3.2.2 local=8#7'
+      ends: 'permit → commit 1 [y!update#7 over a1] as 3.2.2 local=8#7'
     },
     {
       it: 'of two that began unknown to each other, is seen if it is of the latest',
@@ -136,7 +129,7 @@ describe('what this replica keeps for an incarnation', () => {
     scenario(`
       > arrive 1 put x!get.update
         read 1
-      > arrive 2 put y
+      > arrive 2 put y update
         read 2
       > reconciled 1 {}
         invoke 1 put x

@@ -119,30 +119,30 @@ describe('merge: a put', () => {
   rows([
     {
       it: 'is decided by what the merge made',
-      does: 'put n over a1 b1',
+      does: 'put n update over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
       asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep w'],
       ends: 'permit → commit 1 [w!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'that the merged object keeps itself against still keeps the merge',
-      does: 'put n over a1 b1',
+      does: 'put n update over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
       asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep'],
       ends: 'permit → commit 1 [z!merge.update over a1 b1] as 3.2.2'
     },
     {
-      it: 'that the merged object accepts supersedes all that was merged',
-      does: 'put n',
+      it: 'that changes the merged object supersedes all that was merged',
+      does: 'put n update',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
       asks: ['merge a1=x b1=y → keep z', 'update z, incoming n → keep n'],
-      ends: 'permit → commit 1 [n over a1 b1] as 3.2.2'
+      ends: 'permit → commit 1 [n!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'does not merge where nothing decides',
-      does: 'put n over a1',
+      does: 'put n update',
       meets: '{a1 b1} a1=x!merge b1=y!merge',
-      ends: 'commit 1 [n over a1] as 3.2.2'
+      ends: 'respond 1 REFUSED'
     }
   ])
 })

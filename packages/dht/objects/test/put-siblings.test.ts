@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  CODE_BYTES,
   type ObjectRecord,
   type PutRequest,
   SIBLINGS,
   SIBLINGS_BYTES,
-  sha256,
   VALUE_BYTES
 } from '@halley/model'
 import { actor, life, vector } from '../../model/test/words.ts'
@@ -18,43 +16,64 @@ import { timeless } from './timeless.ts'
 describe('put over siblings: each decides for itself', () => {
   rows([
     {
-      it: 'all accept: one version is left',
-      does: 'put z',
+      it: 'versions that get the same state become one',
+      does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z'],
-      ends: 'permit → commit 1 [z over a1 b1] as 3.2.2'
+      ends: 'permit → commit 1 [z!update over a1 b1] as 3.2.2'
     },
     {
-      it: 'one accepts, one keeps: the new version stands beside the keeper',
-      does: 'put z over a1 b1',
+      it: 'but not if their code differs',
+      does: 'put z update',
+      meets: '{a1 b1} a1=x!update.get b1=y!update',
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z'],
+      ends: 'permit → commit 1 [z!update over b1] as 3.2.2'
+    },
+    {
+      it: 'nor if only one deletes itself',
+      does: 'put z update',
+      meets: '{a1 b1} a1=x!update b1=y!update',
+      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z deleteSelf'],
+      ends: 'permit → commit 1 [† over b1] as 3.2.2'
+    },
+    {
+      it: 'one that does not change stays, whatever the client has seen',
+      does: 'put z update over a1 b1',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep'],
-      ends: 'permit → commit 1 [z over a1] as 3.2.2'
+      ends: 'permit → commit 1 [z!update over a1] as 3.2.2'
     },
     {
-      it: 'all keep: nothing is written, also beside a passive sibling',
-      does: 'put z over a1 b1',
+      it: 'a plain value beside the object is replaced as by any put',
+      does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y',
       asks: ['update x, incoming z → keep'],
-      ends: 'respond 1 ok {a1 b1} wrote nothing'
+      ends: 'permit → commit 1 [x!update over a1 b1] as 3.2.2'
+    },
+    {
+      it: 'so it stays if the context does not cover it',
+      does: 'put z update over a1',
+      meets: '{a1 b1} a1=x!update b1=y',
+      asks: ['update x, incoming z → keep'],
+      ends: 'respond 1 ok {a1} wrote nothing'
     },
     {
       it: 'one refuses: nothing happens, whatever the others said',
-      does: 'put z',
+      does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → refuse'],
       ends: 'respond 1 REFUSED'
     },
     {
       it: 'equal versions are asked once, and superseded together',
-      does: 'put z',
+      does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=x!update',
       asks: ['update x, incoming z → keep z'],
-      ends: 'permit → commit 1 [z over a1 b1] as 3.2.2'
+      ends: 'permit → commit 1 [z!update over a1 b1] as 3.2.2'
     },
     {
       it: 'of several keepers that changed, the latest alone is written: the put took effect once',
-      does: 'put z',
+      does: 'put z update',
       meets: '{a1 b1 c1} a1=x!update b1=y!update c1=w!update',
       asks: [
         'update x, incoming z → keep xx',
@@ -65,17 +84,10 @@ describe('put over siblings: each decides for itself', () => {
     },
     {
       it: 'also where the latest of them deletes itself',
-      does: 'put z',
+      does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → keep xx', 'update y, incoming z, local {} → keep deleteSelf'],
       ends: 'permit → commit 1 [† over b1] as 3.2.2'
-    },
-    {
-      it: 'a keeper that changed is written beside the new version',
-      does: 'put z',
-      meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep yy'],
-      ends: 'permit → commit 1 [yy!update over b1, z over a1] as 3.2.2'
     }
   ])
 })
@@ -86,14 +98,14 @@ describe('put: the number of siblings is bounded', () => {
 
   rows([
     {
-      it: 'a blind put that would make one too many is refused',
-      does: 'put x',
+      it: 'a put that would make one too many is refused',
+      does: 'put x over nothing',
       meets: siblings(SIBLINGS),
       ends: 'respond 1 SIBLINGS_FULL'
     },
     {
       it: 'the last one that fits is let in',
-      does: 'put x',
+      does: 'put x over nothing',
       meets: siblings(SIBLINGS - 1),
       ends: 'commit 1 [x] as 3.2.2'
     },
@@ -125,14 +137,14 @@ describe('put: the number of siblings is bounded', () => {
     },
     {
       it: 'an object that keeps itself, changed, is refused where there are too many',
-      does: 'put x',
+      does: 'put x update over nothing',
       meets: siblings(SIBLINGS + 1, 'v1!update'),
       asks: ['update v1, incoming x → keep xx'],
       ends: 'respond 1 SIBLINGS_FULL'
     },
     {
       it: 'an object that keeps itself adds nothing, so it is not refused',
-      does: 'put x',
+      does: 'put x update over nothing',
       meets: siblings(SIBLINGS + 1, 'v1!update'),
       asks: ['update v1, incoming x → keep'],
       ends: 'respond 1 ok {} wrote nothing'
@@ -143,12 +155,9 @@ describe('put: the number of siblings is bounded', () => {
 describe('put: the bytes of siblings are bounded', () => {
   /** This many versions, each as large as it may be. */
   function large(count: number): ObjectRecord {
-    const source = 'x'.repeat(CODE_BYTES)
-    const code = { source, hash: sha256(source), handlers: [] }
     const siblings = Array.from({ length: count }, (_, at) => ({
       dot: { actor: actor('a'), counter: at + 1 },
       kind: 'value' as const,
-      code,
       state: new Uint8Array(VALUE_BYTES).fill(at),
       born: life('0'),
       writtenAt: 0
@@ -173,16 +182,17 @@ describe('put: the bytes of siblings are bounded', () => {
   }
 
   const value = new Uint8Array(VALUE_BYTES)
+  const most = Math.floor(SIBLINGS_BYTES / VALUE_BYTES)
 
-  it('a blind put that would make it too much is refused, with the counts', () => {
-    const refused = step(large(4), { value })
+  it('a put that would make it too much is refused, with the counts', () => {
+    const refused = step(large(most), { value, context: {} })
     assert.ok(refused.do === 'fail')
     assert.equal(refused.failure.code, 'SIBLINGS_FULL')
     assert.equal(refused.failure.details?.allowed, SIBLINGS_BYTES)
     assert.ok(Number(refused.failure.details?.used) > SIBLINGS_BYTES)
   })
 
-  it('one that fits is let in', () => assert.equal(step(large(3), { value }).do, 'commit'))
+  it('one that fits is let in', () => assert.equal(step(large(most - 2), { value, context: {} }).do, 'commit'))
 
   it('one that reconciles all is let in, however much there was', () => {
     assert.equal(step(large(12), { value, context: vector('a12') }).do, 'commit')
@@ -208,15 +218,8 @@ describe('put: the quorum of what it replaces', () => {
       ends: 'commit 1 [y/1.1.1 over a1] as 1.1.1'
     },
     {
-      it: 'also where the object decides',
-      does: 'put y',
-      meets: '{a1} a1=x!update/5.3.4',
-      asks: ['update x, incoming y → keep y'],
-      ends: 'permit → commit 1 [y/5.3.4 over a1] as 5.3.4'
-    },
-    {
       it: 'stays where the object keeps itself, changed',
-      does: 'put y/1.1.1',
+      does: 'put y/1.1.1 update',
       meets: '{a1} a1=x!update/5.3.4',
       asks: ['update x, incoming y → keep xy'],
       ends: 'permit → commit 1 [xy!update/5.3.4 over a1] as 5.3.4'

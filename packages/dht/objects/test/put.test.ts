@@ -130,8 +130,14 @@ describe('put over what is no longer there', () => {
 describe('put over a passive object', () => {
   rows([
     {
-      it: 'without a context is a sibling',
+      it: 'without a context replaces it, if its client still waits',
       does: 'put y',
+      meets: '{a1 b1} a1=x b1=w',
+      ends: 'permit → commit 1 [y over a1 b1] as 3.2.2'
+    },
+    {
+      it: 'with the context of a get that found nothing is a sibling',
+      does: 'put y over nothing',
       meets: '{a1} a1=x',
       ends: 'commit 1 [y] as 3.2.2'
     },
@@ -154,17 +160,16 @@ describe('put over a passive object', () => {
       ends: 'commit 1 [z over a1 b1] as 3.2.2'
     },
     {
-      it: 'with code is loaded, not asked: there is nobody to ask',
+      it: 'with code is refused, and runs none of it',
       does: 'put y!put over a1',
       meets: '{a1} a1=x',
-      asks: ['load y → keep y'],
-      ends: 'permit → commit 1 [y!put over a1] as 3.2.2'
+      ends: 'respond 1 REFUSED'
     },
     {
-      it: 'without a context leaves alone equal versions too: it has seen neither',
-      does: 'put y',
+      it: 'leaves alone an equal version that it has not seen',
+      does: 'put y over a1',
       meets: '{a1 b1} a1=x b1=x',
-      ends: 'commit 1 [y] as 3.2.2'
+      ends: 'commit 1 [y over a1] as 3.2.2'
     }
   ])
 })
@@ -172,73 +177,70 @@ describe('put over a passive object', () => {
 describe('put over an active object: the old one decides', () => {
   rows([
     {
-      it: 'accept stores what came, also without a context',
-      does: 'put y',
+      it: 'a value without `update` is refused, and no handler runs',
+      does: 'put y over a1',
       meets: '{a1} a1=x!update',
-      asks: ['update x, incoming y → keep y'],
-      ends: 'permit → commit 1 [y over a1] as 3.2.2'
+      ends: 'respond 1 REFUSED'
     },
     {
-      it: 'accept is how code is upgraded',
+      it: 'other code is refused, and no handler runs',
       does: 'put y!get',
       meets: '{a1} a1=x!update',
-      asks: ['load y → keep y', 'update x, incoming y, local {} → keep y'],
-      ends: 'permit → commit 1 [y!get over a1] as 3.2.2'
+      ends: 'respond 1 REFUSED'
+    },
+    {
+      it: 'an update with a lifetime is refused',
+      does: 'put y@900 update',
+      meets: '{a1} a1=x!update',
+      ends: 'respond 1 REFUSED'
     },
     {
       it: 'keep stores nothing, and succeeds',
-      does: 'put y',
+      does: 'put y update',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → keep'],
       ends: 'respond 1 ok {} wrote nothing'
     },
     {
       it: 'keep with changes stores the changed old object',
-      does: 'put y',
+      does: 'put y update',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → keep xy'],
       ends: 'permit → commit 1 [xy!update over a1] as 3.2.2'
     },
     {
       it: 'keep with local changes stores those only',
-      does: 'put y',
+      does: 'put y update',
       meets: '{a1} a1=x!update local=6',
       asks: ['update x, incoming y, local 6 → keep local=7'],
       ends: 'commit 1 [] as 3.2.2 local=7'
     },
     {
       it: 'refuse changes nothing',
-      does: 'put y over a1',
+      does: 'put y update over a1',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → refuse local=7'],
       ends: 'respond 1 REFUSED'
     },
     {
       it: 'a failure changes nothing',
-      does: 'put y over a1',
+      does: 'put y update over a1',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → fails MEMORY_EXCEEDED'],
       ends: 'respond 1 MEMORY_EXCEEDED'
     },
     {
-      it: 'code that does not load changes nothing, and the old object is not bothered',
-      does: 'put y!put over a1',
-      meets: '{a1} a1=x!update',
-      asks: ['load y → fails CODE_INVALID'],
-      ends: 'respond 1 CODE_INVALID'
-    },
-    {
       it: 'an object may delete itself on an update',
-      does: 'put y',
+      does: 'put y update',
       meets: '{a1} a1=x!update',
       asks: ['update x, incoming y → keep deleteSelf'],
       ends: 'permit → commit 1 [† over a1] as 3.2.2'
     },
     {
-      it: 'an object without onUpdate is a value like any other',
-      does: 'put y',
+      it: 'an object without onUpdate takes no value',
+      does: 'put y update over a1',
       meets: '{a1} a1=x!get',
-      ends: 'commit 1 [y] as 3.2.2'
+      ends: 'respond 1 REFUSED'
     }
   ])
 })
@@ -268,20 +270,6 @@ describe('put: how many handlers its code may define', () => {
       does: `put x!${tooLong}`,
       meets: '{}',
       asks: ['put x → keep x'],
-      ends: 'respond 1 CODE_INVALID'
-    },
-    {
-      it: 'and an upgrade, without bothering the object that is there',
-      does: `put y!${code(HANDLERS + 1)}`,
-      meets: '{a1} a1=x!update',
-      asks: ['load y → keep y'],
-      ends: 'respond 1 CODE_INVALID'
-    },
-    {
-      it: 'and one over a passive object',
-      does: `put y!${tooLong} over a1`,
-      meets: '{a1} a1=x',
-      asks: ['load y → keep y'],
       ends: 'respond 1 CODE_INVALID'
     }
   ])

@@ -123,7 +123,7 @@ const DEAR = { steps: 2_000_000 }
 const ACTIVE = '{a1} a1=x!get'
 const WRITABLE = '{a1} a1=x!get.update'
 const GET = { op: 'get', key: 'k' } as const
-const PUT = { op: 'put', key: 'k', value: encodeValue(0) } as const
+const PUT = { op: 'put', key: 'k', value: encodeValue(0), update: true } as const
 /** A put that is refused ends at once. */
 const REFUSING = { decision: 'refuse' }
 
@@ -153,7 +153,7 @@ describe('the budgets of objects', () => {
   for (const [what, request, outcome] of [
     ['a refused put', PUT, REFUSING],
     ['a put that changes nothing', PUT, {}],
-    ['a dry run', { op: 'put', key: 'k', code: '// get', over: 'rehearse' }, { decision: 'accept' }],
+    ['a dry run', { op: 'put', key: 'k', code: '// get', over: 'rehearse' }, { decision: 'keep' }],
     ['a refused delete', { op: 'delete', key: 'k' }, REFUSING]
   ] as const)
     it(`charges ${what} to its sender alone`, () => {
@@ -269,7 +269,7 @@ describe('the budget of an owner', () => {
     const played = new Played({ ownerCpuMs: 20 })
     for (const key of ['k', 'l', 'm']) played.event({ op: 'get', key }, ACTIVE, DEAR)
     const put = { op: 'put', key: 'o', code: 'export default {}' } as const
-    assert.equal(played.event(put, '{}', {}, { decision: 'accept' }), 'permit')
+    assert.equal(played.event(put, '{}', {}, { decision: 'keep' }), 'permit')
     played.core.permitted(4, true)
     const commit = played.effects.at(-1)
     assert.ok(commit?.type === 'commit')

@@ -55,7 +55,7 @@ describe('turns: a client that has seen more than the quorum', () => {
         read 1
       > reconciled 1 {a1} a1=x!update
         read 1 everyone
-      > arrive 2 put z
+      > arrive 2 put z update
         read 2
       > reconciled 2 {a1} a1=x!update
         invoke 2 update x, incoming z

@@ -103,16 +103,14 @@ describe('turns of one object', () => {
         read 1
       > arrive 2 get
         read 2
-      > reconciled 1 {a1 b1} a1=x b1=w!get
+      > reconciled 1 {a1 b1} a1=x b1=w
         commit 1 [y over a1] as 3.2.2
-      > reconciled 2 {a1 b1} a1=x b1=w!get
-      > committed 1 {a2 b1} b1=w!get a2=y as a2
+      > reconciled 2 {a1 b1} a1=x b1=w
+      > committed 1 {a2 b1} b1=w a2=y as a2
         respond 1 ok {a2} wrote a2
         refresh 2
       > refreshed 2 {a2} a2=y
-        invoke 2 get w
-      > finished 2 keep reply=hi
-        respond 2 ok {a2 b1} b1=hi a2=y
+        respond 2 ok {a2 b1} b1=w a2=y
     `)
   })
 

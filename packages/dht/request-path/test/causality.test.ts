@@ -71,10 +71,10 @@ describe('causality', () => {
     assert.deepEqual(values(cluster.get('C', 'k')), ['y'])
   })
 
-  it('a context that a blind write answered does not cover the sibling it was made beside', () => {
+  it('the context that a put answers does not cover the sibling it was made beside', () => {
     const cluster = new Cluster('ABC')
     cluster.put('A', 'k', 'x')
-    const context = contextOf(cluster.put('A', 'k', 'y'))
+    const context = contextOf(cluster.put('A', 'k', 'y', { context: {} }))
     cluster.put('A', 'k', 'z', { context })
     assert.ok(values(cluster.get('C', 'k')).includes('x'))
   })
@@ -92,8 +92,8 @@ describe('causality', () => {
     cluster.put('B', 'k', {}, { code: sourceOf('get') })
     cluster.restart('A')
     const context = contextOf(cluster.get('A', 'k'))
-    cluster.put('A', 'k', 'y', { context })
-    assert.deepEqual(values(cluster.get('C', 'k')), ['y'])
+    cluster.request('B', { op: 'delete', key: 'k', context })
+    assert.deepEqual(values(cluster.get('C', 'k')), [])
   })
 
   it('a new object does not get the local state of an expired one', () => {

@@ -27,13 +27,15 @@ describe('cluster: without failures', () => {
     assert.deepEqual(values(new Cluster('ABC').get('B', 'k')), [])
   })
 
-  it('a put with the context of a get replaces, one without it is a sibling', () => {
+  it('a put with the context of a get replaces what it has seen, and one without a context replaces all', () => {
     const cluster = new Cluster('ABC')
     cluster.put('A', 'k', 'x')
     cluster.put('B', 'k', 'y', { context: contextOf(cluster.get('C', 'k')) })
     assert.deepEqual(values(cluster.get('A', 'k')), ['y'])
-    cluster.put('C', 'k', 'z')
+    cluster.put('C', 'k', 'z', { context: {} })
     assert.deepEqual(values(cluster.get('A', 'k')), ['y', 'z'])
+    cluster.put('B', 'k', 'last')
+    assert.deepEqual(values(cluster.get('A', 'k')), ['last'])
   })
 
   it('a deleted object cannot be read, and a later put makes a new one', () => {
@@ -71,7 +73,7 @@ describe('cluster: concurrent requests', () => {
   it('each of two puts at once through one coordinator is kept', () => {
     const cluster = new Cluster('ABC')
     const ids = ['x', 'y'].map((value) =>
-      cluster.begin('A', { op: 'put', key: 'k', value: encodeValue(value) })
+      cluster.begin('A', { op: 'put', key: 'k', value: encodeValue(value), context: {} })
     )
     cluster.settle()
     assert.deepEqual(
@@ -79,6 +81,13 @@ describe('cluster: concurrent requests', () => {
       ['ok', 'ok']
     )
     assert.deepEqual(values(cluster.get('B', 'k')), ['x', 'y'])
+  })
+
+  it('of puts without a context that begin at once at all homes, one is left', () => {
+    const cluster = new Cluster('ABC')
+    for (const at of 'ABC') cluster.begin(at, { op: 'put', key: 'k', value: encodeValue(at) })
+    cluster.settle()
+    assert.equal(values(cluster.get('B', 'k')).length, 1)
   })
 
   it('each of two puts on two sides of a partition is kept, and shown when it heals', () => {

@@ -50,7 +50,7 @@ describe('cluster: a node dies', () => {
     const cluster = new Cluster('ABC')
     cluster.kill('A')
     cluster.put('B', 'k', 'x')
-    assert.equal(told(cluster.put('C', 'k', 'y')), 'ok')
+    assert.equal(told(cluster.put('C', 'k', 'y', { context: {} })), 'ok')
     cluster.restart('A')
     assert.deepEqual(values(cluster.get('A', 'k')), ['x', 'y'])
     cluster.settle()
@@ -79,7 +79,7 @@ describe('cluster: a disk refuses', () => {
   it('the next coordinator makes the write', () => {
     const cluster = new Cluster('ABCD')
     cluster.breakDisk('A')
-    const response = cluster.put('A', 'k', 'x')
+    const response = cluster.put('A', 'k', 'x', { context: {} })
     assert.equal(response.ok && response.coordinator, 'B')
     assert.equal(show(cluster.held('A', 'k')), '{}')
     // Other nodes had stored the first coordinator's version already. Readers see the two equal versions as one.

@@ -1,7 +1,7 @@
 // How many messages each kind of request takes among five nodes, with N = 3 and R = W = 2. Messages are most of a request's cost.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type ClientResponse, encodeValue, type NodeId } from '@halley/model'
+import { type ClientResponse, encodeValue, type NodeId, type PutRequest } from '@halley/model'
 import { Cluster } from '../../../../test/support/cluster.ts'
 import { sourceOf } from '../../model/test/words.ts'
 
@@ -12,9 +12,10 @@ const get =
   (cluster, origin) =>
     cluster.get(origin, key)
 const put =
-  (key: string): Request =>
+  (key: string, options: Partial<PutRequest> = {}): Request =>
   (cluster, origin) =>
-    cluster.put(origin, key, 1)
+    cluster.put(origin, key, 1, options)
+const update = (key: string): Request => put(key, { update: true, context: {} })
 const set =
   (key: string): Request =>
   (cluster, origin) =>
@@ -57,11 +58,13 @@ function count(cluster: Cluster, request: Request, origin: NodeId): number {
 describe('the messages of', () => {
   for (const [name, request, first, repeated] of [
     ['a get of a value', get('value'), [2, 2, 4], [2, 2, 4]],
-    ['a put of a value', put('value'), [6, 6, 8], [6, 6, 8]],
+    ['a put with a context', put('value', { context: {} }), [6, 6, 8], [6, 6, 8]],
+    ['a put without a context', put('value'), [6, 8, 10], [6, 8, 10]],
+    ['such a put of a new key', put('new'), [12, 12, 14], [6, 8, 10]],
     ['a set', set('value'), [6, 8, 10], [6, 8, 10]],
     ['a set of a new key', set('new'), [12, 14, 16], [6, 8, 10]],
     ['a get of an object', get('object'), [2, 2, 8], [2, 2, 4]],
-    ['an update of an object', put('object'), [6, 10, 10], [6, 8, 10]]
+    ['an update of an object', put('object', { update: true }), [6, 8, 10], [6, 8, 10]]
   ] as const)
     it(name, () => {
       const counts = (isRepeated: boolean) => ORIGINS.map((origin) => messagesOf(request, origin, isRepeated))
@@ -98,7 +101,7 @@ describe('an origin that has met only objects with code', () => {
 
   it('treats updates in the same way, and apart from gets', () => {
     const cluster = newCluster()
-    assert.deepEqual(visit(cluster, 'object', put, 'B'), { messages: 8, forwarded: 64 })
+    assert.deepEqual(visit(cluster, 'object', update, 'B'), { messages: 8, forwarded: 64 })
     assert.deepEqual(visit(cluster, 'value', get, 'B'), { messages: 2, forwarded: 0 })
   })
 })

@@ -18,7 +18,7 @@ interface Case {
 }
 
 const GET = { op: 'get', key: 'k' } as const
-const PUT = { op: 'put', key: 'k', value: new Uint8Array(1) } as const
+const PUT = { op: 'put', key: 'k', value: new Uint8Array(1), context: {} } as const
 const DECLINED = { trait: 'get declined' } as const
 const attempt = (elapsedMs: number): Case => ({ caller: { attempt: { id: 'x', scope: '', elapsedMs } } })
 
@@ -61,6 +61,7 @@ const CASES: readonly (readonly [
   ['a plain put', PUT, DECLINED, [LOCAL, AT_HOME, FORWARDED]],
   ['a put to a key with handlers', PUT, { trait: 'put declined' }, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with its own N', { ...PUT, quorum: { n: 4, r: 3, w: 2 } }, {}, [LOCAL, AT_HOME, AT_HOME]],
+  ['a put without a context', { op: 'put', key: 'k', value: PUT.value }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with code', { ...PUT, code: 'x' }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with conditions', { ...PUT, conditions: {} }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with an id', PUT, attempt(0), [LOCAL, WITH_COPY, FORWARDED]],

@@ -19,7 +19,8 @@ import { Cluster } from '../../../../test/support/cluster.ts'
 import { RememberedAnswers } from '../src/request/remembered-answers.ts'
 import { contextOf, told, values } from './words.ts'
 
-const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
+const PUT = { op: 'put', key: 'k', value: encodeValue(1) } as const
+const ADD = { ...PUT, update: true } as const
 const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
 const LOOK = { op: 'get', key: 'k' } as const
 const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
@@ -110,7 +111,7 @@ describe('a retry at the same coordinator', () => {
 
   it('is not carried out again if the disk failed after copies were sent', () => {
     const { cluster, send } = counting()
-    const put = { ...ADD, key: 'plain' }
+    const put = { ...PUT, key: 'plain' }
     cluster.rest(100)
     cluster.breakDisk('A')
     send('D', put, { elapsedMs: 0 })
@@ -160,10 +161,8 @@ describe('a retry at the same coordinator', () => {
 })
 
 it('a retry does not get the refusal of a late attempt that the next coordinator has written', () => {
-  const cluster = new Cluster('ABCD', {
-    handlers: ({ event }) => ({ decision: event === 'update' ? 'refuse' : 'keep', handlers: ['onUpdate'] })
-  })
-  const put = { op: 'put', key: 'k', code: 'written once' } as const
+  const cluster = new Cluster('ABCD')
+  const put = { ...PUT, conditions: { noneMatch: '*' } } as const
   const caller = (elapsedMs: number): Caller => ({ id: 'D', attempt: { id: 'one', scope: '', elapsedMs } })
   cluster.rest(100)
   cluster.mute('D', 'A')
@@ -174,7 +173,7 @@ it('a retry does not get the refusal of a late attempt that the next coordinator
 })
 
 describe('the retry of a refused write', () => {
-  const put = { op: 'put', key: 'k', value: encodeValue('new') } as const
+  const put = { op: 'put', key: 'k', value: encodeValue('new'), update: true } as const
 
   /** A has refused the first attempt. From then on, the handler accepts everything. */
   function refused() {
@@ -197,7 +196,7 @@ describe('the retry of a refused write', () => {
 
   it('gets the same refusal, even if its coordinator has written since', () => {
     const { cluster, send, refusal } = refused()
-    assert.equal(told(cluster.put('A', 'k', 'other')), 'ok')
+    assert.equal(told(cluster.put('A', 'k', 'other', { update: true })), 'ok')
     for (const at of 'ABCD') assert.deepEqual(send(at), refusal)
   })
 
@@ -225,11 +224,11 @@ it('a retry that finds no room does not promise that nothing is written', () => 
   const cluster = new Cluster('ABCD', { storageBytes: 1_000 })
   const value = encodeValue('x'.repeat(600))
   assert.equal(
-    told(cluster.request('A', { ...ADD, key: 'other', value, quorum: { n: 1, r: 1, w: 1 } })),
+    told(cluster.request('A', { ...PUT, key: 'other', value, quorum: { n: 1, r: 1, w: 1 } })),
     'ok'
   )
   const send = (at: string, id: string, elapsedMs: number) => {
-    const call = cluster.begin(at, { ...ADD, value }, { id: at, attempt: { id, scope: '', elapsedMs } })
+    const call = cluster.begin(at, { ...PUT, value }, { id: at, attempt: { id, scope: '', elapsedMs } })
     cluster.rest(5_000)
     const response = cluster.response(call)
     return [told(response), response.ok ? undefined : response.failure.details?.outcome]
@@ -242,14 +241,14 @@ it('a retry that finds no room does not promise that nothing is written', () => 
 
 describe('an id', () => {
   it('names one request', () => {
-    const { send, count } = counting()
-    const put = { ...ADD, expiresAt: 5_000_000 }
+    const { cluster, send, count } = counting()
+    const put = { ...PUT, key: 'plain', expiresAt: 5_000_000 }
     const answer = send('A', put, { ttlMs: 60_000 })
     assert.deepEqual(send('B', { ...put, expiresAt: 5_000_300 }, { ttlMs: 60_000 }), answer)
     assert.equal(told(send('B', put, { ttlMs: 61_000 })), 'IDEMPOTENCY_KEY_REUSED')
     for (const other of [ADD, { ...put, value: encodeValue(2) }, { ...put, key: 'other' }, TAKE])
       assert.equal(told(send('B', other, { ttlMs: 60_000 })), 'IDEMPOTENCY_KEY_REUSED')
-    assert.deepEqual(count(), [1])
+    assert.deepEqual([count(), values(cluster.get('C', 'plain'))], [[0], [1]])
   })
 
   it('gives no other scope and no other user the answer', () => {

@@ -72,7 +72,7 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
 
 function requestOf(op: string, [key = '']: string[]): ClientRequest {
   if (op === 'source') return { op: 'get', key, source: true }
-  if (op === 'plain') return { op: 'put', key, value: local(key) }
+  if (op === 'plain') return { op: 'put', key, value: local(key), context: {} }
   return op === 'put' ? { op, key, code: key } : { op: op as 'get', key }
 }
 
