@@ -417,14 +417,14 @@ describe('a replica that is asked alone', () => {
 })
 
 describe('a get for a watcher', () => {
-  it('answers, and all that its handler changes, replies and sends is discarded', () => {
+  it('fails if its handler changes anything', () => {
     scenario(`
       > arrive 1 get watching
         read 1
       > reconciled 1 {a1} a1=x!get local=6
         invoke 1 get x, local 6
       > finished 1 keep changed local=7 deleteSelf later:c=one reply=seven
-        respond 1 ok {a1} a1=seven
+        respond 1 METHOD_WRITES
     `)
   })
 

@@ -19,12 +19,17 @@ import { scenario } from './scenario.ts'
 
 describe('an incarnation', () => {
   rows([
-    { it: 'begins where nothing was', does: 'put x', meets: '{}', ends: 'commit 1 [x#new] as 3.2.2' },
+    {
+      it: 'begins where nothing was',
+      does: 'put x',
+      meets: '{}',
+      ends: 'permit → commit 1 [x#new] as 3.2.2'
+    },
     {
       it: 'starts afresh after a deletion',
       does: 'put x',
       meets: '{a1} a1=†#7',
-      ends: 'commit 1 [x#new over a1] as 3.2.2 local=none'
+      ends: 'permit → commit 1 [x#new over a1] as 3.2.2 local=none'
     },
     {
       it: 'starts afresh after an expiry',

@@ -1,13 +1,7 @@
 // What a put does where there are several versions, and how many it may leave behind.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  type ObjectRecord,
-  type PutRequest,
-  SIBLINGS,
-  SIBLINGS_BYTES,
-  VALUE_BYTES
-} from '@halley/model'
+import { type ObjectRecord, type PutRequest, SIBLINGS, SIBLINGS_BYTES, VALUE_BYTES } from '@halley/model'
 import { actor, life, vector } from '../../model/test/words.ts'
 import { putStep } from '../src/events/put.ts'
 import { rows } from './rows.ts'
@@ -192,14 +186,15 @@ describe('put: the bytes of siblings are bounded', () => {
     assert.ok(Number(refused.failure.details?.used) > SIBLINGS_BYTES)
   })
 
-  it('one that fits is let in', () => assert.equal(step(large(most - 2), { value, context: {} }).do, 'commit'))
+  it('one that fits is let in', () =>
+    assert.equal(step(large(most - 2), { value, context: {} }).do, 'commit'))
 
   it('one that reconciles all is let in, however much there was', () => {
     assert.equal(step(large(12), { value, context: vector('a12') }).do, 'commit')
   })
 
   it('one that leaves less than there was is let in', () => {
-    assert.equal(step(large(12), { value, context: vector('a1') }).do, 'commit')
+    assert.equal(step(large(12), { value, context: vector('a2') }).do, 'commit')
   })
 })
 

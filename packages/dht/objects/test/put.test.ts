@@ -10,7 +10,7 @@ import { scenario } from './scenario.ts'
 
 describe('put over nothing', () => {
   rows([
-    { it: 'stores a passive value', does: 'put x', meets: '{}', ends: 'commit 1 [x#new] as 3.2.2' },
+    { it: 'stores a passive value', does: 'put x', meets: '{}', ends: 'permit → commit 1 [x#new] as 3.2.2' },
     {
       it: 'stores what onPut accepted',
       does: 'put x!put',
@@ -36,9 +36,14 @@ describe('put over nothing', () => {
       it: 'keeps its own quorum and writes by it',
       does: 'put x/5.3.4',
       meets: '{}',
-      ends: 'commit 1 [x/5.3.4#new] as 5.3.4'
+      ends: 'permit → commit 1 [x/5.3.4#new] as 5.3.4'
     },
-    { it: 'keeps its expiry', does: 'put x@900', meets: '{}', ends: 'commit 1 [x@900#new] as 3.2.2' },
+    {
+      it: 'keeps its expiry',
+      does: 'put x@900',
+      meets: '{}',
+      ends: 'permit → commit 1 [x@900#new] as 3.2.2'
+    },
     {
       it: 'stores the local state that onPut left',
       does: 'put x!put',
@@ -91,7 +96,7 @@ describe('put over what is no longer there', () => {
       it: 'supersedes a tombstone',
       does: 'put x',
       meets: '{a1} a1=†',
-      ends: 'commit 1 [x#new over a1] as 3.2.2 local=none'
+      ends: 'permit → commit 1 [x#new over a1] as 3.2.2 local=none'
     },
     {
       it: 'supersedes what has expired',
@@ -103,7 +108,7 @@ describe('put over what is no longer there', () => {
       it: 'has the quorum of what was there: its readers go by that until they know better',
       does: 'put x',
       meets: '{a1} a1=†/5.3.4',
-      ends: 'commit 1 [x/5.3.4#new over a1] as 5.3.4 local=none'
+      ends: 'permit → commit 1 [x/5.3.4#new over a1] as 5.3.4 local=none'
     },
     {
       it: 'also where that has expired',
@@ -115,7 +120,7 @@ describe('put over what is no longer there', () => {
       it: 'unless the put names its own',
       does: 'put x/1.1.1',
       meets: '{a1} a1=†/5.3.4',
-      ends: 'commit 1 [x/1.1.1#new over a1] as 1.1.1 local=none'
+      ends: 'permit → commit 1 [x/1.1.1#new over a1] as 1.1.1 local=none'
     },
     {
       it: 'is a creation: onPut decides, and knows nothing of the local state that was there',

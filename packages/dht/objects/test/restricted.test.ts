@@ -126,7 +126,7 @@ describe('get: directly, at a home that is not the coordinator', () => {
 describe('put: directly, at a home that is not the coordinator', () => {
   it('is made over nothing, and over a plain value', () => {
     scenario(`
-      > arrive 1 put x direct
+      > arrive 1 put x direct over nothing
         read 1
       > reconciled 1 {}
         commit 1 [x#new] as 3.2.2

@@ -172,7 +172,8 @@ function requestOf(text: string): TurnRequest {
 // `put x!update@500/5.3.3 over a1 b1`, `put x over nothing`, `put x update`, `put x direct`, `get payload`, `get alone`, `get watching`, `get watching direct`,
 // `get direct`, `delete over a1`, `merge`, `inspect`; every key is k unless `… of l`
 function plainRequestOf(text: string): TurnRequest {
-  const [, head = '', over, key = 'k'] = /^(.*?)(?: over ([a-f0-9 ]+?|nothing))?(?: of (\S+))?$/.exec(text) ?? []
+  const [, head = '', over, key = 'k'] =
+    /^(.*?)(?: over ([a-f0-9 ]+?|nothing))?(?: of (\S+))?$/.exec(text) ?? []
   const [op, argument, only] = head.split(' ')
   const context = over === undefined ? {} : { context: over === 'nothing' ? {} : vector(over) }
   switch (op) {

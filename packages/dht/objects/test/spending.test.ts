@@ -153,7 +153,6 @@ describe('the budgets of objects', () => {
   for (const [what, request, outcome] of [
     ['a refused put', PUT, REFUSING],
     ['a put that changes nothing', PUT, {}],
-    ['a dry run', { op: 'put', key: 'k', code: '// get', over: 'rehearse' }, { decision: 'keep' }],
     ['a refused delete', { op: 'delete', key: 'k' }, REFUSING]
   ] as const)
     it(`charges ${what} to its sender alone`, () => {

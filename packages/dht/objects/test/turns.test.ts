@@ -101,7 +101,7 @@ describe('turns of one object', () => {
     scenario(`
       > arrive 1 put y over a1
         read 1
-      > arrive 2 get
+      > arrive 2 put z over b1
         read 2
       > reconciled 1 {a1 b1} a1=x b1=w
         commit 1 [y over a1] as 3.2.2
@@ -110,13 +110,13 @@ describe('turns of one object', () => {
         respond 1 ok {a2} wrote a2
         refresh 2
       > refreshed 2 {a2} a2=y
-        respond 2 ok {a2 b1} b1=w a2=y
+        commit 2 [z over b1] as 3.2.2
     `)
   })
 
   it('where the own copy cannot be read again the turn fails, and the next one has its go', () => {
     scenario(`
-      > arrive 1 put y
+      > arrive 1 put y over nothing
         read 1
       > arrive 2 put z
         read 2

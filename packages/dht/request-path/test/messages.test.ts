@@ -60,7 +60,7 @@ describe('the messages of', () => {
     ['a get of a value', get('value'), [2, 2, 4], [2, 2, 4]],
     ['a put with a context', put('value', { context: {} }), [6, 6, 8], [6, 6, 8]],
     ['a put without a context', put('value'), [6, 8, 10], [6, 8, 10]],
-    ['such a put of a new key', put('new'), [12, 12, 14], [6, 8, 10]],
+    ['such a put of a new key', put('new'), [12, 14, 16], [6, 8, 10]],
     ['a set', set('value'), [6, 8, 10], [6, 8, 10]],
     ['a set of a new key', set('new'), [12, 14, 16], [6, 8, 10]],
     ['a get of an object', get('object'), [2, 2, 8], [2, 2, 4]],

@@ -178,7 +178,9 @@ describe('the retry of a refused write', () => {
   /** A has refused the first attempt. From then on, the handler accepts everything. */
   function refused() {
     let decision: 'keep' | 'refuse' = 'keep'
-    const cluster = new Cluster('ABCD', { handlers: () => ({ decision, handlers: ['onUpdate'] }) })
+    const cluster = new Cluster('ABCD', {
+      handlers: () => ({ decision, stateChanged: decision === 'keep', handlers: ['onUpdate'] })
+    })
     assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'moody' })), 'ok')
     cluster.rest(100)
     const firstSentAt = cluster.now
@@ -335,7 +337,7 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     const match = [contextOf(cluster.put('A', 'plain', 0))]
     cluster.kill('A')
     const retry = (id: string, request: ClientRequest) => send('C', request, { id, elapsedMs: 100 })
-    const put = { ...ADD, key: 'plain' }
+    const put = { ...PUT, key: 'plain' }
     assert.deepEqual(retry('blind', put), UNKNOWN)
     assert.equal(told(retry('new', { ...put, key: 'new' })), 'ok')
     assert.equal(told(retry('bound', { ...put, conditions: { match } })), 'ok')
