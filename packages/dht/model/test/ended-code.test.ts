@@ -15,7 +15,7 @@ const OLD = record('{a1} a1=x!update')
 
 function written(from: ObjectRecord, writer: string, change: Partial<Content>): Sibling {
   const version = from.siblings[0]!
-  const basis = { version, sets: change.code ? (['code'] as const) : [] }
+  const basis = { version, ...(change.code && { isDeploy: true as const }) }
   const edit = { supersedes: [version.dot], content: { ...version, ...change }, basis }
   return applyEdits(from, dot(`${writer}1`).actor, [edit]).siblings[0]!
 }

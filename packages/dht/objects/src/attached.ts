@@ -2,9 +2,9 @@
 // such as rows (model/src/attachments.ts). A handler's changes to them are kept or dropped together with its changes to `this`. Each handler of an event sees
 // the changes of the earlier handlers.
 import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
-import { allOf, type Invocation, type Outcome } from './invocation.ts'
+import { allOf, type Outcome } from './invocation.ts'
 import type { CommitStep, EventFacts } from './step.ts'
-import { deploys, isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
+import { isDryRun, isForWatcher } from './turn-request.ts'
 
 export function attachmentsAfter({ attachments, outcomes }: EventFacts): Attachments | undefined {
   const earlier = allOf(outcomes, 'attached')
@@ -12,15 +12,10 @@ export function attachmentsAfter({ attachments, outcomes }: EventFacts): Attachm
   return new ChangedAttachments(attachments, earlier)
 }
 
-/** Drops the outcome's attachment changes and broadcasts if its state is dropped too: the handler refused, or was only asked to allow a deploy. */
-export function withoutDroppedAttachments(
-  request: TurnRequest,
-  { event }: Invocation,
-  outcome: Outcome
-): Outcome {
-  if (!outcome.ok || (outcome.attached ?? outcome.broadcasts) === undefined) return outcome
-  const isDropped = outcome.decision === 'refuse' || (event === 'update' && deploys(request))
-  return isDropped ? { ...outcome, attached: undefined, broadcasts: undefined } : outcome
+/** Drops the attachment changes and broadcasts of a handler that has refused. */
+export function withoutDroppedAttachments(outcome: Outcome): Outcome {
+  if (!outcome.ok || outcome.decision !== 'refuse') return outcome
+  return { ...outcome, attached: undefined, broadcasts: undefined }
 }
 
 /** The changes that commit with a step. */

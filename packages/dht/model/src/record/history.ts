@@ -122,8 +122,8 @@ export interface Basis {
   readonly version: Version
   /** The siblings whose settings the event has seen, and so overwrites. */
   readonly siblings?: readonly Version[]
-  /** The parts that the request sets, even to the values that they have. */
-  readonly sets?: readonly ('state' | 'code' | 'lifetime')[]
+  /** The request sets the code, even to what it is. */
+  readonly isDeploy?: true
   /** The timers that the request clears, even if the version does not have them. */
   readonly clears?: readonly { readonly name: string }[]
 }
@@ -292,10 +292,9 @@ export function isCurrent([origin]: Changes, latest: Changes): boolean {
  */
 export function nextHistory(version: Version, basis: Basis, isDerived: boolean): History | undefined {
   const { dot } = version
-  const { version: base, sets = [] } = basis
+  const { version: base, isDeploy = false } = basis
   const before = withStoredChanges(historyBefore(basis), dot)
-  const isDeploy = sets.includes('code')
-  const setsLifetime = sets.includes('lifetime') || version.expiresAt !== base.expiresAt
+  const setsLifetime = version.expiresAt !== base.expiresAt
   const setsQuorum = !sameQuorum(version.quorum, base.quorum)
   return fitted(version, {
     of: dot,
@@ -340,10 +339,10 @@ function nextKnowledge(dot: Dot, before: History): Pick<History, 'ancestors' | '
 
 function nextState(
   { dot, state, code }: Version,
-  { version: base, sets = [] }: Basis,
+  { version: base }: Basis,
   before: History
 ): Pick<History, 'state' | 'upgradedFrom'> {
-  if (sets.includes('state') || before.state === UNSTORED) return { state: dot }
+  if (before.state === UNSTORED) return { state: dot }
   const isChanged = !areSameBytes(state, base.state)
   if (code?.hash === base.code?.hash)
     return isChanged

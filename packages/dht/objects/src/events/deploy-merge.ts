@@ -49,5 +49,5 @@ function editOf(facts: EventFacts, version: Sibling, edits: readonly Edit[]): Ed
   const supersedes = dotsOf(facts, version)
   const own = edits.find((edit) => supersedes.every((dot) => includesDot(edit.supersedes, dot)))
   const { dot: _, ...content } = version
-  return own ?? { supersedes, content, basis: { version, siblings: facts.record.siblings, sets: ['code'] } }
+  return own ?? { supersedes, content, basis: { version, siblings: facts.record.siblings, isDeploy: true } }
 }

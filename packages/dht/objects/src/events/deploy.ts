@@ -78,7 +78,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     upgrades.push(outcome)
     edits.push({
       supersedes: dotsOf(facts, version),
-      basis: { version, siblings: facts.record.siblings, sets: ['code'] },
+      basis: { version, siblings: facts.record.siblings, isDeploy: true },
       content: asClaimed(
         request,
         contentOf(facts, version, outcome, {

@@ -3,7 +3,7 @@
 // that may still be discarded. Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
-import { type EventFacts, handles, type Step } from '../step.ts'
+import type { EventFacts, Step } from '../step.ts'
 import type { TurnRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
@@ -31,7 +31,7 @@ function requestRefusal({ request, live }: EventFacts): Failure | undefined {
   if (context === undefined || conditions?.match !== undefined) return undefined
   // At an always-writable object, a put with a stale context becomes a sibling. Here it would silently overwrite what the client has not seen.
   if (version !== undefined)
-    return covers(context, version.dot) || handles(version, 'onUpdate') ? undefined : conflict('has changed')
+    return covers(context, version.dot) || version.code ? undefined : conflict('has changed')
   // A put whose context saw an object must not create it again. Otherwise the holder of an expired lock would retake it without noticing.
   const wouldRecreate = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
   return wouldRecreate ? conflict('was deleted or has expired') : undefined

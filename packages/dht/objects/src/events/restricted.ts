@@ -7,7 +7,7 @@
 //   events in order, and only its `local` sees every get.
 // - A watcher's get runs `onGet` at any node, because it may change nothing anyway. It is declined if the handler uses `local` or calls
 //   other nodes.
-// - A put may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
+// - A put with a context may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
 //   4.5).
 
 import { isGetOrCall, type NodeId, ownQuorum, REPLICAS, type ReadObject, type Sibling } from '@halley/model'

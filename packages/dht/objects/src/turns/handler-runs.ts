@@ -135,7 +135,7 @@ export class HandlerRuns {
     if (decline !== undefined) return fail(turn, decline)
     if (outcome.ok && !checked.ok) emit(violationEffect(turn.id, invocation, checked.failure))
 
-    let kept = withoutDroppedAttachments(turn.request, invocation, checked)
+    let kept = withoutDroppedAttachments(checked)
     // One of several objects under a key has seen only its own part of `local`, which goes back into the table of all parts (../rivals.ts).
     if (invocation.rival !== undefined)
       kept = withTable(kept, localAfter(turn.facts as EventFacts), invocation.rival)
