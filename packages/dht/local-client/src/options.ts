@@ -275,7 +275,7 @@ export interface WriteResult extends Answer {
   readonly code?: string
   /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
   readonly ttlIgnored?: true
-  /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
+  /** For a put with code: its [likely mistakes](../build/objects.md#warnings), which are also printed once. */
   readonly warnings?: readonly {
     /** What the likely mistake is. */
     readonly message: string

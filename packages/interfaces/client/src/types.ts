@@ -181,7 +181,7 @@ export interface WriteResult extends Answer {
   readonly value?: Value
   /** For a put: SHA-256 of the code that the object has now, if it has any. */
   readonly code?: string
-  /** For a put with code: its [likely mistakes](../build/objects.md#pitfalls), which are also printed once. */
+  /** For a put with code: its [likely mistakes](../build/objects.md#warnings), which are also printed once. */
   readonly warnings?: readonly {
     /** What the likely mistake is. */
     readonly message: string
