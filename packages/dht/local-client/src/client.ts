@@ -571,7 +571,8 @@ export class Client {
     if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
     const signed = this.#signed(request, caller, options.user, options.ttl)
-    return this.#node.request(request, signed, waitMs, name, signal, options.onWaiting)
+    const sent = signed.proof === undefined ? request : withoutUnnamed(request)
+    return this.#node.request(sent, signed, waitMs, name, signal, options.onWaiting)
   }
 
   #errorOf(
@@ -690,4 +691,11 @@ function payloadOf(payload: Value | undefined): { payload?: EncodedValue } {
 
 function pinOf(pin: string | undefined): { pin?: string } {
   return pin === undefined ? {} : { pin: parsePin(pin) }
+}
+
+/** A proof says which numbers are unnamed, and a node of 0.9.0 refuses a signed request with a field that it does not know. */
+function withoutUnnamed(request: ClientRequest): ClientRequest {
+  if (request.op !== 'put' || request.unnamed === undefined) return request
+  const { unnamed: _, ...others } = request
+  return others
 }

@@ -44,6 +44,8 @@ export interface Caller extends Extensible {
   readonly user?: string
   /** For a signed write: the id of the request, from its proof (the claim `jti`). */
   readonly request?: string
+  /** For a signed put with a quorum: `PutRequest.unnamed`, from its proof. It is never sent. */
+  readonly unnamed?: readonly (keyof Quorum)[]
   /** Names the request, so that its coordinator recognizes a retry (packages/dht/request-path/src/request/receipts.ts). Handlers do not see it. */
   readonly attempt?: Attempt
   /** The (N, R, W) that the node `id` demands for objects without their own. A coordinator never goes below them. */

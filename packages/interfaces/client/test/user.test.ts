@@ -62,9 +62,9 @@ test('an object belongs to its user, through any node', async (t) => {
   for (const key of ['mine', 'also mine', 'ä & ö']) {
     await one?.put(key, { code: OWNED, value: { list: [1n, -0.5, 'ü'] }, ttl: '8h', n: 2 })
     const { context } = (await other?.get(key)) ?? {}
-    await other?.put(key, { value: { text: 'new' }, ...(context && { ifMatch: context }) })
+    await other?.put(key, { value: { text: 'new' }, update: true, ...(context && { ifMatch: context }) })
     for (const client of [stranger, nobody]) {
-      await assert.rejects(client.put(key, { value: { text: 'stolen' } }), { code: 'REFUSED' })
+      await assert.rejects(client.put(key, { value: { text: 'stolen' }, update: true }), { code: 'REFUSED' })
       await assert.rejects(client.delete(key), { code: 'REFUSED' })
     }
     const payload = { deep: [new Uint8Array([1]), null] }
@@ -101,14 +101,33 @@ test('a node on the way cannot change what was signed', async () => {
   await node.put('k', put)
 })
 
+test('a signed put keeps the numbers of the quorum that it does not name', async (t) => {
+  const user = await createUser()
+  const client = connected(t, { nodes: urls, user })
+  const ways = [
+    client.put.bind(client),
+    ...nodes.map(
+      (node): typeof client.put =>
+        (key, options) =>
+          node.put(key, { ...options, user })
+    )
+  ]
+  for (const [at, put] of ways.entries()) {
+    const key = `numbers ${at}`
+    await put(key, { value: 1, n: 2, r: 1, w: 2 })
+    await put(key, { value: 2, w: 1 })
+    assert.deepEqual((await nodes[0]?.inspect(key))?.quorum, { n: 2, r: 1, w: 1 })
+  }
+})
+
 test('a signed write is made once, however often and wherever it is sent', async () => {
   const user = await createUser()
   const [one, other] = nodes as [HalleyNode, HalleyNode]
   await one.put('sum', {
     code: 'export default { sum: 0, onUpdate({ add }, { request }) { this.sum += add; this.request = request } }'
   })
-  const proof = await prove(user, { op: 'put', key: 'sum', value: { add: 5 } })
-  const put = { value: { add: 5 }, proof }
+  const proof = await prove(user, { op: 'put', key: 'sum', value: { add: 5 }, update: true })
+  const put = { value: { add: 5 }, update: true, proof }
   const results = await Promise.all([one, other, one, other].map((node) => node.put('sum', put)))
   assert.equal(new Set(results.map(({ versions }) => versions.join())).size, 1)
   assert.deepEqual((await other.put('sum', put)).versions, results[0]?.versions)
@@ -201,15 +220,17 @@ test('the object of the manual belongs to its maker', async (t) => {
     .split('```')
     .find((block) => block.includes('this.owner'))
     ?.slice('js'.length) as string
-  const maker = connected(t, { nodes: urls, user: await createUser() })
+  const maker = connected(t, { nodes: urls.slice(0, 1), user: await createUser() })
+  const stranger = connected(t, { nodes: urls.slice(1), user: await createUser() })
   const nobody = connected(t, { nodes: urls })
   await assert.rejects(nobody.put('page', { code }), { code: 'REFUSED' })
   await maker.put('page', { code })
-  await maker.set('page', { text: 'mine' })
-  for (const client of [nobody, connected(t, { nodes: urls, user: await createUser() })]) {
+  await maker.set('page', { text: 'mine' }, { update: true })
+  assert.deepEqual((await nobody.put('page', { code })).versions, [])
+  await assert.rejects(stranger.put('page', { code }), { code: 'REFUSED' })
+  for (const client of [nobody, stranger]) {
     await assert.rejects(client.delete('page'), { code: 'REFUSED' })
-    await assert.rejects(client.put('page', { code }), { code: 'REFUSED' })
-    await assert.rejects(client.set('page', { text: 'taken' }), { code: 'REFUSED' })
+    await assert.rejects(client.set('page', { text: 'taken' }, { update: true }), { code: 'REFUSED' })
   }
   assert.equal((await nobody.get<{ text: string }>('page')).value?.text, 'mine')
   assert.equal((await maker.delete('page')).found, true)

@@ -38,7 +38,8 @@ export function newVersion(facts: EventFacts<PutRequest>, state: EncodedValue, c
   // An object keeps its quorum until a put names another.
   const previous = stored.at(-1) ?? withoutOutranked(facts.record).siblings.at(-1)
   const [own, asked] = [previous?.quorum, request.quorum]
-  const quorum = own && asked ? changedQuorum(own, asked, request.unnamed ?? []) : (asked ?? own)
+  const unnamed = facts.caller.unnamed ?? request.unnamed ?? []
+  const quorum = own && asked ? changedQuorum(own, asked, unnamed) : (asked ?? own)
   // The incarnation id tells this object from earlier ones with the same key, so only a put at a free key draws a new one.
   const incarnation = stored.at(-1)?.born ?? newIncarnation(facts)
   return {

@@ -11,6 +11,7 @@
 //               nbf, exp optional: they shorten the time for which the proof is valid
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
+//               unnamed        optional: those of n, r and w that a signing node has filled in from its defaults
 import {
   bareKey,
   type Caller,
@@ -59,6 +60,7 @@ interface Claims {
   readonly n?: number
   readonly r?: number
   readonly w?: number
+  readonly unnamed?: PutRequest['unnamed']
 }
 
 /** What a proof is checked with. The cores have no cryptography and do not know the cluster's secrets. */
@@ -134,7 +136,9 @@ export class Proofs {
     if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
-    return { ...caller, user, request: jti, attempt: { id: jti, scope: '', ...caller.attempt, ...lifetime } }
+    const attempt = { id: jti, scope: '', ...caller.attempt, ...lifetime }
+    const numbers = request.op === 'put' && request.quorum !== undefined ? { unnamed: unnamedOf(claims) } : {}
+    return { ...caller, user, request: jti, attempt, ...numbers }
   }
 
   /** Undefined unless the user has signed exactly this request. */
@@ -162,6 +166,12 @@ const OTHER_CLUSTER: Failure = {
   code: 'PROOF_INVALID',
   message: 'the user has signed this request for another cluster',
   details: { claim: 'aud' }
+}
+
+/** The numbers of the quorum that the user has not chosen. */
+function unnamedOf(claims: Claims): (keyof Quorum)[] {
+  const filledIn = [claims.unnamed].flat()
+  return (['n', 'r', 'w'] as const).filter((name) => claims[name] === undefined || filledIn.includes(name))
 }
 
 function decodePart(part: string): unknown {
@@ -212,7 +222,7 @@ export function proofOf(
   ttl: Claims['ttl'],
   sign: (text: string) => string
 ): string {
-  const options = request.op === 'put' ? { ...request.quorum, ttl } : {}
+  const options = request.op === 'put' ? { ...request.quorum, unnamed: request.unnamed, ttl } : {}
   const claims = { ...given, req: sha256(signedPart(request)), ...options }
   const text = [{ alg: 'EdDSA' }, claims]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
@@ -233,11 +243,12 @@ function signedPart(request: ClientRequest): string {
         Pick<DeleteRequest, 'force'>
     >
   // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A
-  // `claim` has its own signature, and `force` is not the user's right.
+  // `claim` has its own signature, and `force` is not the user's right. The proof's own `unnamed` overrides the request's.
   const {
     quorum: _quorum,
     expiresAt: _end,
     keeps: _keeps,
+    unnamed: _unnamed,
     watching: _watching,
     ownCopy: _ownCopy,
     ownedBy: _ownedBy,
