@@ -72,10 +72,13 @@ for (const seed of [1, 2, 3])
           // The first writer of each key space never aborts.
           const options =
             writer > 1 && random() < 0.4 ? { signal: AbortSignal.timeout(Math.floor(random() * 40)) } : {}
-          await (writer % 2 === 0 ? client : client.ordered).set('ledger', name, options).then(
-            () => results.set(name, 'made'),
-            (error: Partial<HalleyError>) => results.set(name, error.details?.outcome ? 'unknown' : 'refused')
-          )
+          await (writer % 2 === 0 ? client : client.ordered)
+            .set('ledger', name, { ...options, update: true })
+            .then(
+              () => results.set(name, 'made'),
+              (error: Partial<HalleyError>) =>
+                results.set(name, error.details?.outcome ? 'unknown' : 'refused')
+            )
         }
       }
       const writers = Array.from({ length: 8 }, (_, writer) => write(writer))

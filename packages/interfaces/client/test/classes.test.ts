@@ -227,6 +227,7 @@ test('classes', async (t) => {
         () => space.get(key, { payload: [] }),
         () => space.put(key, { value: { count: 9 } }),
         () => space.put(key, { value: { count: 9 }, context }),
+        () => space.put(key, { value: { count: 9 }, update: true }),
         () => space.put(key, { code: 'export default { count: 9 }' }),
         () => space.set(key, { count: 9 })
       ])

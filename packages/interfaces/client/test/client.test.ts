@@ -45,8 +45,8 @@ test('objects are put, got and deleted as with the library', async (t) => {
 
 test('concurrent versions are all there, and one put ends them', async (t) => {
   const client = connected(t)
-  await client.put('two', { value: 1 })
-  await client.put('two', { value: 2 })
+  const absent = await client.get('two')
+  for (const value of [1, 2]) await client.put('two', { value, context: absent.context })
   const { siblings = [], value, context } = await client.get<number>('two')
   assert.deepEqual([siblings.map((one) => one.value), value], [[1, 2], 2])
   await client.put('two', { value: 3, context })
@@ -57,7 +57,7 @@ test('an object answers a put', async (t) => {
   const client = connected(t)
   const code = 'export default { n: 1n, onUpdate({ add }) { this.n += add; comet.answer(this.n) } }'
   await client.put('sum', { code })
-  assert.equal((await client.put('sum', { value: { add: 2n } })).value, 3n)
+  assert.equal((await client.put('sum', { value: { add: 2n }, update: true })).value, 3n)
 })
 
 test('a value is set over whatever is there, and new code keeps the state', async (t) => {
@@ -114,8 +114,9 @@ test('an update loses no change of others', async (t) => {
 
 test('an update drops no concurrent version that its function has not read', async (t) => {
   const client = connected(t)
-  await client.put('guests', { value: ['ann'], ttl: '2h' })
-  await client.put('guests', { value: ['ben'], ttl: '1h' })
+  const { context } = await client.get('guests')
+  await client.put('guests', { value: ['ann'], context, ttl: '2h' })
+  await client.put('guests', { value: ['ben'], context, ttl: '1h' })
   const { versions } = await node.inspect('guests')
   await assert.rejects(
     client.update<string[]>('guests', (guests = []) => [...guests, 'cat']),
@@ -151,6 +152,46 @@ test('an update changes the value and what its options name, and nothing else', 
     client.update('coded', () => 2),
     { code: 'REFUSED' }
   )
+})
+
+test('an update gives the result of its function to onUpdate', async (t) => {
+  const client = connected(t)
+  const code =
+    'export default { seen: [], onGet() { return this.seen.length }, onUpdate(n) { this.seen.push(n) } }'
+  for (const [space, direct] of [
+    [client, node],
+    [client.ordered, node.ordered]
+  ] as const) {
+    await space.put('listener', { code })
+    for (const step of [10, 20]) await space.update<number>('listener', (count = 0) => count + step)
+    const { value } = await direct.deploy('listener', { code: 'export default {}', dryRun: true })
+    assert.deepEqual(value, { seen: [10, 21] })
+  }
+})
+
+test('code that is put or deployed with an ownerKey belongs to that key, without `owned`', async (t) => {
+  const client = connected(t)
+  const [ownerKey, otherKey] = [await createUser(), await createUser()]
+  const edition = (number: number) => `export default { onGet: () => ${number} }`
+  for (const method of ['put', 'deploy'] as const) {
+    const key = `owned by ${method}`
+    await client[method](key, { code: edition(1), ownerKey })
+    assert.equal((await client.get(key, { ownedBy: ownerKey.id })).value, 1)
+    for (const without of [{}, { ownerKey: otherKey }]) {
+      await assert.rejects(client.deploy(key, { code: edition(2), ...without }), { code: 'NOT_OWNER' })
+      await assert.rejects(client.delete(key, without), { code: 'NOT_OWNER' })
+    }
+    await client.deploy(key, { code: edition(3), ownerKey })
+    assert.equal((await client.get(key, { ownedBy: ownerKey.id })).value, 3)
+    assert.equal((await client.delete(key, { ownerKey })).found, true)
+  }
+})
+
+test('a put without code ignores an ownerKey', async (t) => {
+  const client = connected(t)
+  await client.put('unowned', { value: 1, ownerKey: await createUser() })
+  await client.put('unowned', { value: 2 })
+  assert.equal((await client.get('unowned')).value, 2)
 })
 
 test('an integer as a key stands for its digits, also in a signed request', async (t) => {

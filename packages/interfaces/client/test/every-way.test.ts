@@ -31,6 +31,7 @@ interface Asked {
     readonly wait?: string
     readonly ifMatch?: '*'
     readonly ttl?: string
+    readonly update?: true
   }
 }
 
@@ -48,9 +49,9 @@ const STEPS: readonly (readonly [Asked, Value | typeof USER | undefined])[] = [
   [{ method: 'get', options: { payload: 'counts' } }, USER],
   [{ method: 'get', options: { wait: '1m' } }, USER],
   [{ method: 'watch' }, USER],
-  [{ method: 'put', options: { value: {} } }, USER],
-  [{ method: 'put', options: { value: {}, ifMatch: '*' } }, USER],
-  [{ method: 'set', options: { value: {} } }, USER],
+  [{ method: 'put', options: { value: {}, update: true } }, USER],
+  [{ method: 'put', options: { value: {}, update: true, ifMatch: '*' } }, USER],
+  [{ method: 'set', options: { value: {}, update: true } }, USER],
   [{ method: 'deploy', options: { code: `${CODE} // new` } }, undefined],
   [{ method: 'delete' }, USER]
 ]
@@ -74,7 +75,7 @@ function byMethods(target: object, sign?: (key: string, asked: Asked) => Promise
 
 function byHttp(url: string, sign: (key: string, asked: Asked) => Promise<{ proof?: string }>): Way {
   return async (key, asked) => {
-    const { payload, wait, ifMatch, ...body } = asked.options ?? {}
+    const { payload, wait, ifMatch, update, ...body } = asked.options ?? {}
     const [method, rest] = {
       get: ['GET', `?${payload ? `payload="${payload}"` : ''}&${wait ? `wait=${wait}` : ''}`],
       watch: ['GET', '/watch'],
@@ -90,6 +91,7 @@ function byHttp(url: string, sign: (key: string, asked: Asked) => Promise<{ proo
       headers: {
         ...(proof && { 'halley-proof': proof }),
         ...(ifMatch && { 'if-match': ifMatch }),
+        ...(update && { 'halley-update': 'true' }),
         ...(hasBody && { 'content-type': 'application/json' })
       },
       ...(hasBody && { body: JSON.stringify(body) })

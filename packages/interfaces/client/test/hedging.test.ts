@@ -68,8 +68,8 @@ for (const [name, set] of Object.entries(FAULTS))
   test(`a write has one effect, through another node, if the first one ${name}`, async (t) => {
     await node.ordered.put(name, { code: COUNTER })
     const objects = connect(t, [await serve(t, { set }), await serve(t)])
-    assert.equal((await objects.set(name, 0)).value, 1)
-    assert.equal((await objects.set(name, 0, { repeatable: true })).value, 2)
+    assert.equal((await objects.set(name, 0, { update: true })).value, 1)
+    assert.equal((await objects.set(name, 0, { update: true, repeatable: true })).value, 2)
   })
 
 test('an event that leaves an invalid or oversized state has failed for certain, even if a node is silent', async (t) => {
@@ -78,7 +78,7 @@ test('an event that leaves an invalid or oversized state has failed for certain,
   const nodes = [await serve(t, { set: FAULTS['is silent'] }), await serve(t)]
   const failureOf = (size: number) =>
     connect(t, nodes)
-      .set('spoiling', size)
+      .set('spoiling', size, { update: true })
       .catch(({ code, details }: HalleyError) => [code, details.outcome])
   assert.deepEqual(await Promise.all([0, 600_000].map(failureOf)), [
     ['VALUE_INVALID', undefined],
@@ -101,7 +101,7 @@ test('a first get that took nothing does not count once a second attempt may tak
   }
   const slower = async (key: string, options?: object) => {
     await isEmpty?.promise
-    await node.ordered.set(key, 'job')
+    await node.ordered.set(key, 'job', { update: true })
     const result = await node.ordered.get(key, options)
     isTaken?.resolve()
     await isRetried?.promise

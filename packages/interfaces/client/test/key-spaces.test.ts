@@ -61,7 +61,7 @@ const CASES: Record<string, (world: World, key: string) => Promise<void>> = {
     const user = await createUser()
     await at(0, { user }).put(key, { code: COUNTER })
     for (const node of [0, 1, 2, 3])
-      assert.deepEqual((await at(node, { user }).set(key, 0)).value, [node + 1, user.id])
+      assert.deepEqual((await at(node, { user }).set(key, 0, { update: true })).value, [node + 1, user.id])
     assert.equal((await at(1, { user }).get(key, { wait: '1m' })).value, 'later')
     await at(0, { user, token: 'token-to-operate' }).deploy(key, { code: `${COUNTER} // new` })
     assert.equal((await at(2, { user }).get(key)).value, 4)
@@ -88,7 +88,7 @@ const CASES: Record<string, (world: World, key: string) => Promise<void>> = {
     let count = 0
     for (const loses of ['request', 'answer'] as const) {
       Object.assign(proxies[1] as FaultyProxy, { loses })
-      assert.deepEqual((await objects.set(key, 0)).value, [++count, null])
+      assert.deepEqual((await objects.set(key, 0, { update: true })).value, [++count, null])
       Object.assign(proxies[1] as FaultyProxy, { loses })
       assert.equal((await objects.get(key, { payload: 1 })).value, ++count)
     }

@@ -5,7 +5,7 @@ import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry, sig
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
 import { zeroNonceSigner } from '../../../../test/support/small-order.ts'
 import { LIMIT_MS } from '../../../../test/support/wait.ts'
-import { createUser, ownedKeys, type Rules, type User } from '../src/index.ts'
+import { createUser, ownedKeys, type RuleChanges, type User } from '../src/index.ts'
 import { sign } from '../src/owned/cryptography.ts'
 
 const validator = `export default {
@@ -26,7 +26,7 @@ const [ann, bob, eve] = [await createUser(), await createUser(), await createUse
 const as = (user: User) => ownedKeys(home.node, { user })
 let keys = 0
 
-async function newBook(rules: Rules = { validator }): Promise<string> {
+async function newBook(rules: RuleChanges = { validator }): Promise<string> {
   const key = `${ann.id}/book ${keys++}`
   await as(ann).share(key, rules)
   return key
@@ -67,7 +67,7 @@ async function plant(
 }
 
 test('a put costs no signature check unless it could be accepted, and ends at its first failure', async () => {
-  const [closed, book] = [await newBook({}), await newBook()]
+  const [closed, book] = [await newBook({ validator: null }), await newBook()]
   const cost = (key: string, entries: SignedEntry[]) => costOf(() => put(key, entries))
   const ofStranger = await entriesOf(eve, closed, 100)
   assert.deepEqual(await cost(closed, ofStranger), ['NOT_A_WRITER', 0, 0])

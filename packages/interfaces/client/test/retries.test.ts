@@ -39,11 +39,11 @@ after(async () => {
 
 const CALLS: Record<string, (client: Client, key: string, context: string) => Promise<{ value?: unknown }>> =
   {
-    put: (client, key) => client.put(key, { value: 1 }),
-    context: (client, key, context) => client.put(key, { value: 1, context }),
-    ifMatch: (client, key, ifMatch) => client.put(key, { value: 1, ifMatch }),
-    exists: (client, key) => client.put(key, { value: 1, ifMatch: '*' }),
-    set: (client, key) => client.set(key, 1, { ttl: '1h' }),
+    put: (client, key) => client.put(key, { value: 1, update: true }),
+    context: (client, key, context) => client.put(key, { value: 1, context, update: true }),
+    ifMatch: (client, key, ifMatch) => client.put(key, { value: 1, ifMatch, update: true }),
+    exists: (client, key) => client.put(key, { value: 1, ifMatch: '*', update: true }),
+    set: (client, key) => client.set(key, 1, { update: true, ttl: 'keep' }),
     get: (client, key) => client.get(key, { payload: 1 }),
     delete: (client, key) => client.delete(key)
   }
@@ -88,7 +88,12 @@ test('over HTTP, an Idempotency-Key names one request of one token', async () =>
   const put = async (token: string, headers: Record<string, string>, value = 1) => {
     const response = await fetch(`${gateway.url}/v1/objects/http`, {
       method: 'PUT',
-      headers: { ...headers, authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      headers: {
+        ...headers,
+        authorization: `Bearer ${token}`,
+        'halley-update': 'true',
+        'content-type': 'application/json'
+      },
       body: JSON.stringify({ value })
     })
     const body = (await response.json()) as { value?: number; error?: { code: string } }

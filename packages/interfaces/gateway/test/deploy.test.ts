@@ -7,18 +7,12 @@ import { CODE_BODY, JSON_BODY, served } from './served.ts'
 test('a deploy takes its code as JavaScript or in JSON', async (t) => {
   const { node, ask } = await served(t)
   const code = 'export default {}'
-  node.putting = async () => ({
-    ...WRITTEN,
-    value: 5n,
-    code: 'ab',
-    codeKept: true,
-    concurrent: ['a:1', 'b:1']
-  })
+  node.putting = async () => ({ ...WRITTEN, value: 5n, code: 'ab', concurrent: ['a:1', 'b:1'] })
   const got = await ask('POST', '/v1/objects/k/code', { headers: CODE_BODY, body: code })
   assert.equal(got.status, 200)
   assert.equal(got.headers['halley-context'], WRITTEN.context)
   const { context: _, ...written } = WRITTEN
-  const answer = { value: { $bigint: '5' }, code: 'ab', codeKept: true, concurrent: ['a:1', 'b:1'] }
+  const answer = { value: { $bigint: '5' }, code: 'ab', concurrent: ['a:1', 'b:1'] }
   assert.deepEqual(got.json, { ...written, ...answer })
   assert.deepEqual(node.last, { op: 'deploy', key: 'k', options: { code, address: '127.0.0.1' } })
 

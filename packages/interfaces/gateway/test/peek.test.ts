@@ -48,7 +48,9 @@ test('HEAD runs no onGet, and answers the same whatever the payload is', async (
 test('without an onGet, HEAD has the status and the headers of GET', async () => {
   await node.put('plain', { value: 'blue' })
   await node.put('active', { code: 'export default { text: "hello", onUpdate() {} }' })
-  for (const value of [1, 2]) await node.put('siblings', { value })
+  const { context } = await node.get('siblings')
+  for (const value of [1, 2]) await node.put('siblings', { value, context })
+  assert.equal((await headersOf('HEAD', 'siblings')).status, 300)
   for (const key of ['plain', 'active', 'siblings', 'missing'])
     assert.deepEqual(await headersOf('HEAD', key), await headersOf('GET', key), key)
   for (const key of ['plain', 'active'])

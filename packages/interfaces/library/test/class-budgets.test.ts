@@ -43,7 +43,8 @@ test('code that replaces a deployed object has a budget, whatever it calls its m
   await using nodes = new Nodes(ALONE)
   await nodes.start('a')
   const node = nodes.at('a')
-  await node.deploy('k', { code: 'export default { onUpdate(incoming) { return incoming } }' })
+  await node.deploy('k', { code: SINGLE })
+  await node.delete('k')
   await node.put('k', { code: "export default { onGet() { return 1 }, '(deployed)'() {} }" })
   await assert.rejects(
     async () => {

@@ -137,7 +137,7 @@ test('a put whose client has gone is not made by a node that was paused', async 
   t.mock.method(performance, 'now', () => real() + stoodMs)
   const gone = new AbortController()
   // While the handler runs, the process is paused.
-  const put = client.put('key', { value: { colour: 'blue' }, context, signal: gone.signal })
+  const put = client.put('key', { value: { colour: 'blue' }, update: true, context, signal: gone.signal })
   stoodMs = 1_000
   gone.abort()
   await assert.rejects(put, { code: 'TIMEOUT' })
@@ -159,8 +159,9 @@ test('a handler that overruns fails typed, leaves the object as it was, and the 
 test('concurrent puts are siblings, and a put with their context supersedes both', async () => {
   await using cluster = createCluster(3, sandbox)
   const { client } = cluster.member(1)
-  await client.put('cart', { value: ['milk'] })
-  await client.put('cart', { value: ['eggs'] })
+  const { context } = await client.get('cart')
+  await client.put('cart', { value: ['milk'], context })
+  await client.put('cart', { value: ['eggs'], context })
   const both = await client.get('cart')
   assert.deepEqual(
     both.siblings?.map(({ value }) => value),
@@ -196,7 +197,10 @@ test('concurrent versions merge; a merge that fails leaves them apart, and is co
     ['union', union],
     ['failing', failing]
   ] as const)
-    for (const item of ['milk', 'eggs']) await client.put(key, { code, value: { items: [item] } })
+    await client.restore(
+      key,
+      ['milk', 'eggs'].map((item) => ({ code, handlers: ['onMerge'], value: { items: [item] } }))
+    )
 
   assert.deepEqual((await client.get('union')).value, { items: ['eggs', 'milk'] })
   const { siblings = [] } = await client.get('failing')

@@ -30,8 +30,8 @@ test('an export has what handlers hide, and an import runs no handler', async (t
   const [from, to] = [await startNode(t), await startNode(t)]
   await from.put('vault', { code: VAULT })
   await from.put('bytes', { value: { bytes: Uint8Array.of(1, 2), big: 2n ** 70n }, ttl: '1h' })
-  await from.put('pair', { value: 'one' })
-  await from.put('pair', { value: 'two' })
+  const { context } = await from.get('pair')
+  for (const value of ['one', 'two']) await from.put('pair', { value, context })
   await from.put('gone', { value: 1 })
   await from.delete('gone')
   const objects = await exportAll(from)

@@ -40,11 +40,11 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     const { client } = net.member(0)
     const keys = await fill(net.member(0))
     for (let round = 0; round < 9; round++)
-      for (const key of keys) await net.member(round % 3).client.put(key, { value: 600 })
+      for (const key of keys) await net.member(round % 3).client.put(key, { value: 600, update: true })
     const [first, second] = keys as [string, string]
-    await client.put(first, { value: 0 })
-    await client.put(second, { value: 1_200 })
-    await assert.rejects(client.put(first, { value: 3_000 }), FULL)
+    await client.put(first, { value: 0, update: true })
+    await client.put(second, { value: 1_200, update: true })
+    await assert.rejects(client.put(first, { value: 3_000, update: true }), FULL)
     for (const key of [first, second]) await client.delete(key)
     await client.put('new', { code: CODE })
   })
@@ -67,7 +67,7 @@ for (const [write, code] of [
   test(`an object gives back what 0.8.0 has counted for its history, when it writes ${write}`, async (t) => {
     const net = cluster(t, { storageBytes: LIMIT })
     await net.member(0).client.put('old', { code, ...QUORUM })
-    for (const value of [0, 9]) await net.member(0).client.put('old', { value })
+    for (const value of [0, 9]) await net.member(0).client.put('old', { value, update: true })
     for (const at of [0, 1, 2]) {
       await overcount(net.member(at), 'old', LIMIT)
       net.kill(at)
@@ -76,7 +76,7 @@ for (const [write, code] of [
     const { client } = net.member(0)
     const stored = () => [0, 1, 2].map((at) => net.member(at).node.budgets(0).storedBytes)
     assert.ok(stored().every((bytes) => bytes > LIMIT))
-    for (const value of [8, 7]) await client.put('old', { value })
+    for (const value of [8, 7]) await client.put('old', { value, update: true })
     const least = Math.min(...stored())
     assert.ok(least > 0 && least < LIMIT, `${stored()}`)
   })
@@ -84,7 +84,7 @@ for (const [write, code] of [
 test('a damaged index entry does not cost an object its copy', async (t) => {
   const net = cluster(t, {})
   for (const key of ['k', 'intact']) await net.member(0).client.put(key, { code: CODE, ...QUORUM })
-  await net.member(0).client.put('k', { value: 1 })
+  await net.member(0).client.put('k', { value: 1, update: true })
   for (const at of [0, 1, 2]) {
     assert.ok(net.member(at).storage.faults.flipBit('index', indexKey(QUORUM.n, 'k')))
     net.kill(at)
@@ -99,7 +99,16 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     const { client } = net.member(0)
     const code = (more: string) => `export default { items: [], ${more} }`
     const items = ['a', 'b', 'c']
-    for (const item of items) await client.put('k', { code: code(''), value: { items: [item] }, ...QUORUM })
+    await client.restore(
+      'k',
+      items.map((item) => ({
+        code: code(''),
+        handlers: [],
+        owner: net.member(0).id,
+        value: { items: [item] },
+        ...QUORUM
+      }))
+    )
     await fill(net.member(0))
     const long = `/* ${'x'.repeat(500)} */`
     await assert.rejects(client.deploy('k', { code: code(long) }), FULL)

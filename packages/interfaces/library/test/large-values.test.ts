@@ -64,13 +64,15 @@ test('four concurrent values of 1 MiB are kept, and one value replaces them', as
   await using cluster = three()
   const { client } = cluster.member(0)
   const sizes = [0, 1, 2, 3].map((less) => PLAIN_VALUE_BYTES - less)
-  for (const size of sizes) await client.put('k', { value: bytesOf(size) })
+  const absent = await client.get('k')
+  const putBeside = (size: number) => client.put('k', { value: bytesOf(size), context: absent.context })
+  for (const size of sizes) await putBeside(size)
   const { siblings = [], context } = await client.get('k')
   assert.deepEqual(
     siblings.map(({ value }) => (value as Uint8Array).length + 5),
     sizes
   )
-  await assert.rejects(client.put('k', { value: bytesOf(PLAIN_VALUE_BYTES) }), { code: 'SIBLINGS_FULL' })
+  await assert.rejects(putBeside(PLAIN_VALUE_BYTES), { code: 'SIBLINGS_FULL' })
   await client.put('k', { value: 'small', context })
   assert.equal((await client.get('k')).value, 'small')
 })
@@ -84,8 +86,8 @@ test('an object with code takes no larger values than before', async () => {
     onUpdate (caller, incoming) { return null }
   }`
   await client.put('active', { code })
-  await assert.rejects(client.put('active', { value }), tooLarge(VALUE_BYTES + 1))
-  await assert.rejects(client.set('active', value), tooLarge(VALUE_BYTES + 1))
+  await assert.rejects(client.put('active', { value, update: true }), tooLarge(VALUE_BYTES + 1))
+  await assert.rejects(client.set('active', value, { update: true }), tooLarge(VALUE_BYTES + 1))
   await assert.rejects(client.put('new', { code, value: { text: 'x'.repeat(VALUE_BYTES) } }), {
     code: 'VALUE_TOO_LARGE'
   })

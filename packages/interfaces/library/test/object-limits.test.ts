@@ -45,20 +45,24 @@ test('what raised limits accepted can be read, shrunk and given new code after t
   const raised = await start({ data, limits: HIGHEST_OBJECT_LIMITS })
   await assert.rejects(raised.put('k', { code: `${large}.` }), { code: 'CODE_TOO_LARGE' })
   await raised.put('k', { code: large })
-  await raised.put('k', { value: { size: 1_000_000, rounds: 200_000 } })
-  await assert.rejects(raised.put('k', { value: { size: 1_048_576 } }), { code: 'STATE_TOO_LARGE' })
+  await raised.put('k', { value: { size: 1_000_000, rounds: 200_000 }, update: true })
+  await assert.rejects(raised.put('k', { value: { size: 1_048_576 }, update: true }), {
+    code: 'STATE_TOO_LARGE'
+  })
   assert.deepEqual((await raised.inspect('k')).limits, HIGHEST_OBJECT_LIMITS)
   await raised.stop()
 
   const lowered = await start({ data, limits: { codeBytes: CODE_BYTES } })
   assert.equal(await lengthAt(lowered), 1_000_000)
   assert.equal((await lowered.source('k'))[0]?.source, large)
-  await assert.rejects(lowered.put('k', { value: { size: 1_000_001 } }), { code: 'STATE_TOO_LARGE' })
-  await assert.rejects(lowered.put('k', { value: { size: 0, rounds: 200_000 } }), {
+  await assert.rejects(lowered.put('k', { value: { size: 1_000_001 }, update: true }), {
+    code: 'STATE_TOO_LARGE'
+  })
+  await assert.rejects(lowered.put('k', { value: { size: 0, rounds: 200_000 }, update: true }), {
     code: 'INSTRUCTIONS_EXCEEDED'
   })
   await assert.rejects(lowered.put('other', { code: large }), { code: 'CODE_TOO_LARGE' })
-  await lowered.put('k', { value: { size: 500_000 } })
+  await lowered.put('k', { value: { size: 500_000 }, update: true })
   await lowered.deploy('k', { code: CODE })
 
   const joined = await start({ bootstrap: lowered.addresses(), limits: { stateBytes: 1_000 } })
@@ -77,7 +81,9 @@ test('the coordinator applies its own limits, whatever the node that was asked a
     code: 'VALUE_TOO_LARGE'
   })
   await client.put('k', { code: padded(CODE, 1_000) })
-  await assert.rejects(client.put('k', { value: 'x'.repeat(1_000) }), { code: 'VALUE_TOO_LARGE' })
+  await assert.rejects(client.put('k', { value: 'x'.repeat(1_000), update: true }), {
+    code: 'VALUE_TOO_LARGE'
+  })
   await sandbox.close()
 })
 

@@ -49,7 +49,7 @@ for (const [what, { prepare, ...odd }] of Object.entries(ODD))
         await client.put(key, { value: LARGE, ifMatch: (await client.get(key)).context })
         await client.delete(key)
         await client.put(key, { code: COUNTER })
-        await Promise.all([LARGE, 1, LARGE, 2].map((value) => client.put(key, { value })))
+        await Promise.all([LARGE, 1, LARGE, 2].map((value) => client.put(key, { value, update: true })))
         const { value, siblings } = await client.get(key)
         assert.deepEqual([value, siblings], [4, undefined])
         await client.delete(key)
@@ -75,7 +75,7 @@ it('a limit that all nodes have is the answer, and the handler has run once', as
   const key = keys[0] as string
   await cluster.member(0).client.put(key, { code: 'export default { onUpdate () { for (;;); } }' })
   await assert.rejects(
-    cluster.member(0).client.put(key, { value: 1 }),
+    cluster.member(0).client.put(key, { value: 1, update: true }),
     (error: { code: string; details: object }) => {
       assert.deepEqual([error.code, 'declined' in error.details], ['INSTRUCTIONS_EXCEEDED', false])
       return true

@@ -97,7 +97,7 @@ test('on a snapshot, other nodes show that local is old, and the counter keeps e
     },
     onGet() { return Object.values(this.shares).reduce((sum, share) => sum + share, 0) }
   }`
-  const add = (add: number) => member(0).client.put('counter', { value: { add } })
+  const add = (add: number) => member(0).client.put('counter', { value: { add }, update: true })
   await member(0).client.put('counter', { code })
   const { coordinator } = await add(5)
   const first = Number(coordinator.at(-1))
@@ -106,7 +106,7 @@ test('on a snapshot, other nodes show that local is old, and the counter keeps e
   await rollBack()
   kill(first)
   restart(first)
-  const addThere = () => member(first).client.put('counter', { value: { add: 1 } })
+  const addThere = () => member(first).client.put('counter', { value: { add: 1 }, update: true })
   assert.equal((await addThere()).coordinator, coordinator)
   assert.equal((await member(first).client.get('counter')).value, 1_006)
   assert.equal(member(first).node.counts.localsDropped, 1)

@@ -16,7 +16,8 @@ test('a single node with one copy and otherwise default options serves, and keep
     const node = await createNode({ data: nodes.folderOf('a'), n: 1 })
     try {
       await eventually(() => node.ordered.deploy('tickets', { code: TICKETS }))
-      return (await eventually(() => node.ordered.put('tickets', { value: 0, idempotencyKey }))).value
+      return (await eventually(() => node.ordered.put('tickets', { value: 0, idempotencyKey, update: true })))
+        .value
     } finally {
       await node.stop()
     }
@@ -142,7 +143,7 @@ test('a lost majority refuses until it is recovered; then revisions grow, and th
   await nodes.start('b')
   await nodes.whole()
   await nodes.stop('c')
-  const unseen = await nodes.at('a').ordered.put('tickets', { value: 0 })
+  const unseen = await nodes.at('a').ordered.put('tickets', { value: 0, update: true })
   const gone = nodes.at('a').id
   await nodes.stop()
   await nodes.start('c', IMPATIENT)
@@ -168,12 +169,15 @@ test('a lost majority refuses until it is recovered; then revisions grow, and th
   )
   await assert.rejects(ordered.get('tickets'), { code: 'NO_MAJORITY' })
   assert.equal((await nodes.at('d').ordered.recover()).groups.length, 2)
-  const next = await nodes.at('d').ordered.put('tickets', { value: 0 })
+  const next = await nodes.at('d').ordered.put('tickets', { value: 0, update: true })
   assert.equal(next.value, 2, 'the write that only the missing members had is lost')
   assert.ok(Number(next.revision) > Number(unseen.revision))
-  await assert.rejects(nodes.at('d').ordered.put('tickets', { value: 0, ifMatch: unseen.context }), {
-    code: 'PRECONDITION_FAILED'
-  })
+  await assert.rejects(
+    nodes.at('d').ordered.put('tickets', { value: 0, ifMatch: unseen.context, update: true }),
+    {
+      code: 'PRECONDITION_FAILED'
+    }
+  )
 
   assert.equal(await nodes.draw('d'), 3)
   await nodes.start('ab')

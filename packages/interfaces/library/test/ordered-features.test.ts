@@ -35,7 +35,7 @@ test('the two key spaces share neither objects nor contexts', async () => {
 test('of clients at all nodes at once, each gets a number of its own, and one meets a condition', async () => {
   await a().put('numbers', { code: TICKETS })
   const spaces = [1, 2, 3].flatMap(() => nodes.all.map(({ ordered }) => ordered))
-  const drawn = await Promise.all(spaces.map((space) => space.put('numbers', { value: 0 })))
+  const drawn = await Promise.all(spaces.map((space) => space.put('numbers', { value: 0, update: true })))
   assert.deepEqual(
     drawn.toSorted((x, y) => Number(x.revision) - Number(y.revision)).map(({ value }) => value),
     spaces.map((_, at) => at + 1)
@@ -77,7 +77,7 @@ test('a stale context is a conflict, and revisions grow across a deletion', asyn
 test('one id takes effect once through all nodes, and a refusal stays a refusal', async () => {
   const answers = await Promise.all([...'abcd'].map((name) => nodes.draw(name, 'first')))
   assert.deepEqual([...answers, await nodes.draw('b'), await nodes.draw('c', 'first')], [1, 1, 1, 1, 2, 1])
-  await assert.rejects(b().put('tickets', { value: 'other', idempotencyKey: 'first' }), {
+  await assert.rejects(b().put('tickets', { value: 'other', idempotencyKey: 'first', update: true }), {
     code: 'IDEMPOTENCY_KEY_REUSED'
   })
   const late = { value: 1, update: true, idempotencyKey: 'late' }
@@ -124,7 +124,7 @@ test('a timer ticks once, and answers a waiting client later', async () => {
 
 test('a deploy keeps the state, and its dry run writes nothing', async () => {
   await a().deploy('app', { code: TICKETS })
-  await b().put('app', { value: 0 })
+  await b().put('app', { value: 0, update: true })
   const code = `export default {
     source: 'public', total: 0,
     onUpgrade({ n }) { this.total = 10 * n; comet.log('upgraded') },

@@ -41,12 +41,12 @@ test('publish and subscribe: subscribers wait, a put answers them all, each once
     cluster.member(at % 3).client.get('topic', { wait: '30s' })
   )
   await until(async () => (await client.get('topic', { payload: 'count' })).value === 12)
-  await client.put('topic', { value: { news: 'rain', keep: true } })
+  await client.put('topic', { value: { news: 'rain', keep: true }, update: true })
   for (const answer of await Promise.all(waiting)) assert.equal(answer.value, 'rain')
   assert.deepEqual([counted(cluster, 'repliesSent'), counted(cluster, 'repliesTaken')], [12, 12])
 
   // The object kept the capabilities: they are spent.
-  await client.put('topic', { value: { news: 'snow' } })
+  await client.put('topic', { value: { news: 'snow' }, update: true })
   await until(() => counted(cluster, 'repliesRepeated') === 12)
   assert.equal(counted(cluster, 'repliesTaken'), 12)
 })
@@ -67,10 +67,10 @@ test('a reply leaves with its event alone: of a put that is refused, or that thr
   await client.put('k', { code })
   const waiting = client.get('k', { wait: '30s' })
   await until(async () => (await client.get('k')).value === true)
-  await assert.rejects(client.put('k', { value: { how: 'refuse' } }), { code: 'REFUSED' })
-  await assert.rejects(client.put('k', { value: { how: 'throw' } }), { code: 'HANDLER_THREW' })
+  await assert.rejects(client.put('k', { value: { how: 'refuse' }, update: true }), { code: 'REFUSED' })
+  await assert.rejects(client.put('k', { value: { how: 'throw' }, update: true }), { code: 'HANDLER_THREW' })
   assert.equal(counted(cluster, 'repliesSent'), 0)
-  await client.put('k', { value: { how: 'keep' } })
+  await client.put('k', { value: { how: 'keep' }, update: true })
   assert.equal((await waiting).value, 'keep')
 })
 

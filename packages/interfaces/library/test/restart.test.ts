@@ -51,7 +51,7 @@ test('a node that starts on an old copy of its folder makes no acknowledged writ
 
   // The node writes before it can hear from the other one.
   const restored = await start('backup')
-  await eventually(() => restored.put('key', { value: 'three', ...quorum, w: 1 }))
+  await eventually(() => restored.put('key', { value: 'three', context, ...quorum, w: 1 }))
   await start('a')
   const values = async (): Promise<unknown[]> => {
     const { value, siblings = [{ value }] } = await restored.get('key')

@@ -29,7 +29,7 @@ const create = (node: HalleyNode, key = 'log') => eventually(() => node.ordered.
 /** In small events, which a busy machine finishes within the time limit of a handler. */
 async function append(node: HalleyNode, count: number, { key = 'log', size = 10 } = {}): Promise<void> {
   for (let left = count; left > 0; left -= 100)
-    await node.ordered.put(key, { value: { count: Math.min(left, 100), size } })
+    await node.ordered.put(key, { value: { count: Math.min(left, 100), size }, update: true })
 }
 
 test('a new member copies the rows while they are written, and serves them', async () => {
@@ -103,7 +103,7 @@ test('rows count towards the storage limit, until their object is deleted or exp
 async function applyPrecious(nodes: Nodes, members: number): Promise<void> {
   const node = nodes.at('a')
   await create(node)
-  await node.ordered.put('log', { value: { key: 'precious', value: PRECIOUS } })
+  await node.ordered.put('log', { value: { key: 'precious', value: PRECIOUS }, update: true })
   await nodes.whole(members)
   // A checkpoint is due after 4 MiB at the latest.
   await append(node, 600, { size: 9_000 })
@@ -149,7 +149,7 @@ test('a damaged row without another copy fails the events that read it, until it
   let page = await ordered.exportOne('log')
   while (page.next !== undefined) page = await ordered.exportOne('log', { next: page.next })
   assert.deepEqual(page.unread, ['log'])
-  await ordered.put('log', { value: { key: 'precious', value: 'new' } })
+  await ordered.put('log', { value: { key: 'precious', value: 'new' }, update: true })
   assert.equal((await ordered.get('log', { payload: 'precious' })).value, 'new')
   assert.equal((await ordered.rows('log')).count, 601)
 })

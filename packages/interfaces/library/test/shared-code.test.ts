@@ -57,7 +57,7 @@ test('a write is equally large with 1 KB and with 64 KB of code, on the wire and
   const largest = async (key: string, code: string): Promise<number[]> => {
     await member(0).client.put(key, { code })
     sent.length = written.length = 0
-    for (const at of ALL) await member(at).client.put(key, { value: 1 })
+    for (const at of ALL) await member(at).client.put(key, { value: 1, update: true })
     assert.equal((await member(1).client.get(key)).value, 3)
     return [Math.max(...sent), Math.max(...written)]
   }

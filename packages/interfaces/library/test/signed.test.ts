@@ -92,7 +92,8 @@ describe('signed objects', () => {
     assert.equal((await client.get('absent')).found, false)
     await client.put('written', { value: 1 })
     assert.equal(await ask({ put: 'written', value: { n: 5 } }), null)
-    assert.ok((await client.get('written')).siblings?.some(({ value }) => (value as { n?: number }).n === 5))
+    const { value, siblings } = await client.get('written')
+    assert.deepEqual([value, siblings], [{ n: 5 }, undefined])
   })
 
   it('whose signature is wrong or revoked, or that have none, are ordinary ones', async () => {

@@ -39,7 +39,11 @@ async function untilRefused(code: string, request: (count: number) => Promise<un
 }
 
 async function rewrite({ client }: Member, key: string): Promise<void> {
-  await client.put(key, { value: await signEntry(await keyOf('eve'), key, Date.now(), ''), pin })
+  await client.put(key, {
+    value: await signEntry(await keyOf('eve'), key, Date.now(), ''),
+    update: true,
+    pin
+  })
 }
 
 test('a node whose objects have used up its CPU keeps nobody out of its topic, not even itself', async (t) => {
