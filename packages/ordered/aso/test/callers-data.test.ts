@@ -165,3 +165,27 @@ test('an argument with a property that its type lacks is refused, by that name',
   }
   for (const at of open.keys()) await typed.call(`m${cases.length + at}`, { extra: 1 })
 })
+
+test('an argument that is a key of a type names only its properties', async (t) => {
+  const code = await bundled(t, {
+    'user.ts': `interface Profile { name: string; bio?: string }
+      export default class User {
+        name = ''
+        role = 'guest'
+        private pin = ''
+        set(key: keyof Profile, value: string) { Object.assign(this, { [key]: value }) }
+        typed<K extends keyof Profile>(key: K, value: Profile[K]) { Object.assign(this, { [key]: value }) }
+        own(key: keyof User) { return this[key] }
+        open(key: keyof Record<string, number>) { return key }
+      }`
+  })
+  const user = await instanceOf(code)
+  for (const method of ['set', 'typed']) {
+    for (const key of ['name', 'bio']) await user.call(method, key, 'Ann')
+    for (const key of ['role', ['name']])
+      assert.equal(failed(await user.attempt(method, key, 'admin')).thrown, 'ARGUMENTS_INVALID')
+  }
+  assert.equal(await user.call('own', 'role'), 'guest')
+  assert.equal(failed(await user.attempt('own', 'pin')).thrown, 'ARGUMENTS_INVALID')
+  assert.equal(await user.call('open', 'any'), 'any')
+})

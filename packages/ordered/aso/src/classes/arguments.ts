@@ -11,7 +11,7 @@ import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
 import { Conversions } from './conversions.ts'
 import { annotationOf, type ObjectType, ObjectTypes, type Property } from './object-types.ts'
-import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
+import { genericsOf, type Scope, type Scoped, type TypeNames, typeParametersOf } from './types.ts'
 
 /** The test that every value passes. */
 const ANY = 'true'
@@ -66,7 +66,7 @@ export class ArgumentChecks {
     { module, node }: { readonly module: Module; readonly node: Node },
     firstChecked = 0
   ): string {
-    const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)], self: node }
+    const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)], self: node, method }
     const parameters = method.params
       .filter((one) => one.type !== 'Identifier' || one.name !== 'this')
       .map((one) => parameterOf(one, module))
@@ -115,7 +115,7 @@ export class ArgumentChecks {
       case 'TSTemplateLiteralType':
         return `typeof ${value} === 'string'`
       case 'TSTypeOperator':
-        return type.operator === 'readonly' ? test(type.typeAnnotation) : ANY
+        return type.operator === 'readonly' ? test(type.typeAnnotation) : this.#key(type, value, scope)
       case 'TSUnionType':
         return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
       case 'TSIntersectionType':
@@ -136,6 +136,17 @@ export class ArgumentChecks {
       default:
         return type.type in PRIMITIVES ? `typeof ${value} === '${PRIMITIVES[type.type]}'` : ANY
     }
+  }
+
+  /** The test of a `keyof`. Without it, `this[key] = value` would let a caller set any field. */
+  #key(type: Node | null | undefined, value: string, scope: Scope): string {
+    if (type?.type !== 'TSTypeOperator' || type.operator !== 'keyof') return ANY
+    const alternatives = this.#objectTypes.of(type.typeAnnotation, scope)
+    if (alternatives.some(({ isOpen }) => isOpen)) return ANY
+    const keys = alternatives.flatMap(({ properties }) =>
+      [...properties].flatMap(([key, { isHidden }]) => (isHidden ? [] : key))
+    )
+    return `${JSON.stringify(keys)}.includes(${value})`
   }
 
   #every(list: string, type: Node | undefined, scope: Scope): string {
@@ -204,6 +215,8 @@ export class ArgumentChecks {
     const declarations = this.#names.declarationsOf(typeName, scope)
     if (declarations.length > 0) return this.#namedType(declarations, value)
     const name = scope.module.textOf(typeName)
+    const generic = typeParametersOf(scope.method).find((one) => one.name.name === name)
+    if (generic !== undefined) return this.#key(generic.constraint, value, scope)
     if (scope.module.imported(name) !== undefined) return ANY
     const [first, second] = typeArguments?.params ?? []
     switch (name) {

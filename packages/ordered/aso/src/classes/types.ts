@@ -1,6 +1,6 @@
 // Resolves the name of a TypeScript type to its declarations, so that the arguments of a class's methods can be checked at run time. It
 // follows imports among the author's own files. npm packages are not read: their types are mostly generic, and could not be checked anyway.
-import type { Node } from '@babel/types'
+import type { Node, TSTypeParameter } from '@babel/types'
 import { type Module, nameOf } from '../bundle/module.ts'
 import type { Sources } from '../bundle/sources.ts'
 import { SourceError } from '../errors.ts'
@@ -12,6 +12,8 @@ export interface Scope {
   readonly generics: readonly string[]
   /** The class that the type `this` stands for. */
   readonly self?: Node
+  /** The method that declares some of the type parameters. */
+  readonly method?: Node
 }
 
 export interface Scoped<T extends Node = Node> {
@@ -103,6 +105,10 @@ function declaredName(node: Node): string | undefined {
 }
 
 export function genericsOf(node: Node): string[] {
-  const declared = ('typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
-  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params.map(({ name }) => name.name) : []
+  return typeParametersOf(node).map(({ name }) => name.name)
+}
+
+export function typeParametersOf(node: Node | undefined): TSTypeParameter[] {
+  const declared = (node && 'typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
+  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params : []
 }
