@@ -90,7 +90,7 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
     'VALUE_BESIDE_CODE',
     [
       'some have code, and others are plain values',
-      'Send an update with set, which drops the plain values. Without an onUpdate, put the code and the state with the context of a get'
+      'Send an update without a context, which drops the plain values. If the code has no onUpdate, deploy one first'
     ]
   ],
   [

@@ -88,7 +88,7 @@ function adviceFor(versions: readonly Sibling[]): string {
     return 'get it, and put with the context that the get answers'
   // A deploy leaves plain values beside code as they are.
   if (values.length > 0)
-    return 'some are plain values beside its code: send an update with set, which drops them. Without an onUpdate, put the code and the state with the context of a get'
+    return 'some are plain values beside its code: send an update without a context, which drops them. If the code has no onUpdate, deploy one first'
   return 'deploy its code with an onMerge, which makes one version of them, or with crdt fields, which merge by themselves'
 }
 
