@@ -116,7 +116,7 @@ describe('the methods of an object', () => {
       here,
       'calls: 0, onFoo () { this.calls++ }, onlooker () { this.calls++ }, on () { this.calls++ }, onGet () { return this.calls }, onUpdate () {}'
     )
-    await there.put(key, { value: 1 })
+    await there.put(key, { value: 1, update: true })
     await network.advance('30m')
     assert.equal((await there.get(key)).value, 0)
   })
@@ -138,8 +138,8 @@ describe('onPut answers', () => {
   it('nothing or this stores the object; an object with named properties is stored as its state', async () => {
     assert.deepEqual(await stored('undefined'), { s: 1 })
     assert.deepEqual(await stored('this'), { s: 1 })
-    assert.deepEqual(await stored('({ other: true })'), { other: true })
-    assert.deepEqual(await stored('Promise.resolve({ late: 1 })'), { late: 1 })
+    assert.deepEqual(await stored('({ s: 2, other: true })'), { s: 2, other: true })
+    assert.deepEqual(await stored('Promise.resolve({ s: 3 })'), { s: 3 })
   })
 
   it('null refuses: nothing is stored, and the put fails with REFUSED', async () => {
@@ -157,6 +157,7 @@ describe('onPut answers', () => {
       '"x"',
       '5n',
       '[1]',
+      '({ lacksS: true })',
       'new Uint8Array(1)',
       ...Object.values(NO_VALUES)
     ])
@@ -170,7 +171,7 @@ describe('onUpdate answers', () => {
       here,
       `s: 1, onUpdate (incoming) { ${expression} }, onGet () { return { ...this, active: true } }`
     )
-    const { versions } = await there.put(key, { value: incoming as never })
+    const { versions } = await there.put(key, { value: incoming as never, update: true })
     return [versions.length, (await here.get(key)).value]
   }
 
@@ -180,19 +181,15 @@ describe('onUpdate answers', () => {
     assert.deepEqual(await after('this.s = incoming.s'), [1, { s: 2, active: true }])
   })
 
-  it('incoming, itself and no copy of it, replaces the object, code and all', async () => {
-    assert.deepEqual(await after('return incoming'), [1, { s: 2 }])
-    assert.deepEqual(await after('incoming.by = "old"; this.s = 9; return incoming'), [
-      1,
-      { s: 2, by: 'old' }
-    ])
-    assert.deepEqual(await after('return { ...incoming }'), [1, { s: 2, active: true }])
+  it('incoming is like any other object: it becomes the state, and the handlers stay', async () => {
+    for (const expression of ['return incoming', 'this.s = 9; return incoming', 'return { ...incoming }'])
+      assert.deepEqual(await after(expression), [1, { s: 2, active: true }], expression)
     for (const value of [5, 'text', true, [1], 7n, Uint8Array.of(1)])
-      assert.deepEqual(await after('return incoming', value), [1, value])
+      assert.equal(await codeOf(after('return incoming', value)), 'VALUE_INVALID')
   })
 
   it('another object is the state of this one from now on', async () => {
-    assert.deepEqual(await after('return { t: 3 }'), [1, { t: 3, active: true }])
+    assert.deepEqual(await after('return { s: 2, t: 3 }'), [1, { s: 2, t: 3, active: true }])
   })
 
   it('null refuses with REFUSED, also where null is what came; what it changed is dropped', async () => {
@@ -201,10 +198,10 @@ describe('onUpdate answers', () => {
   })
 
   it('anything else fails the put with VALUE_INVALID, and the object stays as it was', async () => {
-    for (const expression of ['true', '0', '"x"', '[1]', ...Object.values(NO_VALUES)])
+    for (const expression of ['true', '0', '"x"', '[1]', '{ lacksS: true }', ...Object.values(NO_VALUES)])
       assert.equal(await codeOf(after(`this.s = 9; return ${expression}`)), 'VALUE_INVALID', expression)
     const key = await deploy(here, 's: 1, onUpdate () { this.s = 9; return 5 }')
-    assert.equal(await codeOf(there.put(key, { value: 1 })), 'VALUE_INVALID')
+    assert.equal(await codeOf(there.put(key, { value: 1, update: true })), 'VALUE_INVALID')
     assert.deepEqual((await there.get(key)).value, { s: 1 })
   })
 })
@@ -216,19 +213,21 @@ describe('onDelete answers', () => {
     return [code, (await here.get(key)).found]
   }
 
-  it('false, and nothing but false, vetoes with REFUSED', async () => {
-    assert.deepEqual(await found('return false'), ['REFUSED', true])
-    assert.deepEqual(await found('return Promise.resolve(false)'), ['REFUSED', true])
-    for (const expression of [
+  it('true permits, and anything else vetoes with REFUSED', async () => {
+    assert.deepEqual(await found('return true'), ['ok', false])
+    assert.deepEqual(await found('return Promise.resolve(true)'), ['ok', false])
+    for (const value of [
       '',
-      'return true',
-      'return 0',
-      'return null',
-      'return this',
-      'return () => false',
-      'return NaN'
+      'false',
+      'Promise.resolve(false)',
+      '0',
+      '1',
+      'null',
+      'this',
+      '() => true',
+      'NaN'
     ])
-      assert.deepEqual(await found(expression), ['ok', false], expression)
+      assert.deepEqual(await found(`return ${value}`), ['REFUSED', true], value)
   })
 
   it('a failure is a veto as well, with its own code', async () => {

@@ -20,11 +20,14 @@ after(() => network.close())
 
 const byId = (id: string) => network.nodes.find((node) => node.id === id) as TestNode
 
-/** Two concurrent versions under a key. */
+/** Two concurrent versions under a key, which were put on the two sides of a partition. */
 async function siblings(body: (name: string) => string): Promise<string> {
   const key = newKey()
-  await here.put(key, { code: source(body('one')) })
-  await there.put(key, { code: source(body('two')) })
+  network.partition([here])
+  await here.put(key, { code: source(body('one')), r: 1, w: 1 })
+  await there.put(key, { code: source(body('two')), r: 1, w: 1 })
+  network.heal()
+  await network.advance('2m')
   return key
 }
 
@@ -44,15 +47,15 @@ describe('Comet, ASO Extension API: onPut(caller)', () => {
     assert.equal(((await here.get(key)).value as { by: string }).by, here.id)
   })
 
-  it('does not run over an object, active or passive, nor for a value without code', async () => {
+  it('does not run over an object, active or passive', async () => {
     const passive = newKey()
     await here.put(passive, { value: 1 })
-    const { context } = await here.get(passive)
-    await here.put(passive, { code: source(BODY), context })
-    assert.deepEqual((await here.get(passive)).value, { puts: 0 })
-    const key = await deploy(here, 'onUpdate (incoming) { return incoming }')
-    await here.put(key, { code: source(BODY) })
-    assert.deepEqual((await here.get(key)).value, { puts: 0 })
+    assert.equal(await codeOf(here.put(passive, { code: source(BODY) })), 'REFUSED')
+    assert.equal((await here.get(passive)).value, 1)
+    const key = await deploy(here, BODY)
+    const { value } = await here.get(key)
+    await there.put(key, { code: source(BODY) })
+    assert.deepEqual((await here.get(key)).value, value)
   })
 
   it('runs at the coordinator that the answer names, with the value over the code’s own state', async () => {
@@ -89,66 +92,46 @@ describe('Comet, ASO Extension API: onPut(caller)', () => {
 })
 
 describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object decides', () => {
-  it('sees the state of what came, its code’s own data under the value, and none of its methods', async () => {
-    const key = await deploy(
-      here,
-      'onUpdate (incoming, { id }) { this.saw = [incoming, typeof incoming.onGet, id] }'
-    )
-    await there.put(key, { code: source('a: 1, b: 1, onGet () {}'), value: { b: 2 } })
-    assert.deepEqual((await here.get(key)).value, { saw: [{ a: 1, b: 2 }, 'undefined', there.id] })
+  it('sees the value that came and its caller, and never code', async () => {
+    const key = await deploy(here, 'onUpdate (incoming, { id }) { this.saw = [incoming, id] }')
+    await there.put(key, { value: { b: 2 }, update: true })
+    assert.equal(await codeOf(there.put(key, { code: source('a: 1'), value: { b: 3 } })), 'REFUSED')
+    assert.deepEqual((await here.get(key)).value, { saw: [{ b: 2 }, there.id] })
   })
 
-  it('accepting a value without code makes the object passive: its handlers are gone', async () => {
-    const key = await deploy(here, 'onUpdate (incoming) { return incoming }, onGet () { return "active" }')
-    await here.put(key, { value: { a: 1 } })
-    assert.deepEqual((await here.get(key)).value, { a: 1 })
-    assert.deepEqual(
-      (await here.inspect(key)).versions.map(({ handlers }) => handlers),
-      [[]]
-    )
-  })
-
-  it('accepting code restarts its timers and leaves local as it is: the incarnation continues', async () => {
+  it('returning what came keeps the handlers, the timers and local', async () => {
     const key = await deploy(
       here,
-      `onPut () { local.kept = 1; comet.setTimer('old', { every: '1h' }) },
-       onUpdate (incoming) { comet.setTimer('mine', { every: '1h' }); return incoming }, onTimer () {}`
+      `onPut () { local.kept = 1; comet.setTimer('old', { every: '1h' }) }, onTimer () {},
+       onUpdate (incoming) { return incoming }, onGet () { return [this.a, local.kept] }`
     )
-    await here.put(key, { code: source('onGet () { return local.kept }, onTimer () {}') })
-    assert.equal((await here.get(key)).value, 1)
+    await here.put(key, { value: { a: 2 }, update: true })
+    assert.deepEqual((await here.get(key)).value, [2, 1])
     const [version] = (await here.inspect(key)).versions
     assert.deepEqual(
       version?.timers?.map(({ name }) => name),
-      ['tick']
+      ['old']
     )
   })
 
   it('keeping itself changed is a new version; keeping itself as it is is none', async () => {
     const key = await deploy(here, 'n: 0, onUpdate ({ add }) { this.n += add }')
-    assert.equal((await here.put(key, { value: { add: 2 } })).versions.length, 1)
-    assert.equal((await there.put(key, { value: { add: 0 } })).versions.length, 0)
+    assert.equal((await here.put(key, { value: { add: 2 }, update: true })).versions.length, 1)
+    assert.equal((await there.put(key, { value: { add: 0 }, update: true })).versions.length, 0)
     assert.deepEqual(statesOf(network, key).slice(0, 2), Array(2).fill([{ n: 2 }]))
   })
 
-  it('of several versions each decides; the new object supersedes those that accepted it, and one null refuses all', async () => {
-    const deciding = (name: string, verdict: string) =>
-      `name: '${name}', onUpdate (incoming) { return ${verdict} }`
+  it('of several versions each decides, and one null refuses all', async () => {
     const verdicts = async (one: string, two: string) => {
-      const key = newKey()
-      network.partition([here])
-      await here.put(key, { code: source(deciding('one', one)), r: 1, w: 1 })
-      await there.put(key, { code: source(deciding('two', two)), r: 1, w: 1 })
-      network.heal()
-      await network.advance('2m')
-      const code = await codeOf(here.put(key, { value: { name: 'new' } }))
-      const { value, siblings: all } = await here.get(key)
-      return [
-        code,
-        (all?.map((each) => each.value) ?? [value]).map((each) => (each as { name: string }).name).sort()
-      ]
+      const key = await siblings(
+        (name) => `name: '${name}', onUpdate (incoming) { return ${name === 'one' ? one : two} }`
+      )
+      const code = await codeOf(here.put(key, { value: { name: 'new' }, update: true }))
+      const { value, siblings: all = [{ value }] } = await here.get(key)
+      return [code, all.map((each) => (each.value as { name: string }).name).sort()]
     }
-    assert.deepEqual(await verdicts('incoming', 'incoming'), ['ok', ['new']])
     assert.deepEqual(await verdicts('incoming', 'this'), ['ok', ['new', 'two']])
+    assert.deepEqual(await verdicts('this', 'incoming'), ['ok', ['new', 'one']])
     assert.deepEqual(await verdicts('incoming', 'null'), ['REFUSED', ['one', 'two']])
   })
 
@@ -164,17 +147,16 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
       ['loop', 'INSTRUCTIONS_EXCEEDED'],
       ['no', 'REFUSED']
     ] as const)
-      assert.equal(await codeOf(there.put(key, { value })), code)
+      assert.equal(await codeOf(there.put(key, { value, update: true })), code)
     assert.deepEqual(network.replicas(key), held)
   })
 
-  it('without it a put with the context supersedes what that covers, and one without makes a sibling', async () => {
+  it('without it a put is refused, also with the context', async () => {
     const key = await deploy(here, 'a: 1')
     const { context } = await here.get(key)
-    await here.put(key, { value: 2, context })
-    assert.equal((await here.get(key)).value, 2)
-    await there.put(key, { value: 3 })
-    assert.deepEqual((await here.get(key)).siblings?.map(({ value }) => value).sort(), [2, 3])
+    for (const options of [{ context }, { update: true }])
+      assert.equal(await codeOf(here.put(key, { value: 2, ...options })), 'REFUSED')
+    assert.deepEqual((await here.get(key)).value, { a: 1 })
   })
 })
 
@@ -210,8 +192,8 @@ describe('Comet, ASO Extension API: onGet(caller), with the argument of a parame
     const key = await siblings((name) => `name: '${name}', onGet () { return this.name + '!' }`)
     const { siblings: all, context } = await here.get(key)
     assert.deepEqual(all?.map(({ value }) => value).sort(), ['one!', 'two!'])
-    await here.put(key, { value: 'decided', context })
-    assert.equal((await here.get(key)).value, 'decided')
+    await here.delete(key, { context })
+    assert.equal((await here.get(key)).found, false)
   })
 
   it('of several versions that change themselves only one is rewritten: the event took effect once', async () => {

@@ -39,7 +39,7 @@ describe('promises that Comet’s public code does not keep', () => {
     })
     const waiting = there.get('k', { wait: '5m' })
     await network.advance('5s')
-    for (const n of [1, 2, 3]) await here.put('k', { value: n })
+    for (const n of [1, 2, 3]) await here.put('k', { value: n, update: true })
     assert.equal((await waiting).value, 1)
   })
 
@@ -70,7 +70,7 @@ describe('promises that Comet’s public code does not keep', () => {
     await using network = await createTestNetwork()
     const [here, there] = two(network)
     await here.put('k', { code: source('n: 1, onUpdate () { null.crash }') })
-    assert.equal(await codeOf(there.put('k', { value: 2 })), 'HANDLER_THREW')
+    assert.equal(await codeOf(there.put('k', { value: 2, update: true })), 'HANDLER_THREW')
     assert.deepEqual((await there.get('k')).value, { n: 1 })
   })
 
@@ -120,8 +120,8 @@ describe('promises that Comet’s public code does not keep', () => {
     await network.advance('10s')
     network.partition([here])
     await Promise.all([
-      here.put('k', { value: 1 }),
-      there.put('k', { value: 2 }),
+      here.put('k', { value: 1, update: true }),
+      there.put('k', { value: 2, update: true }),
       here.put('p', { value: 1 }),
       there.put('p', { value: 2 })
     ])
@@ -139,7 +139,7 @@ describe('promises that Comet’s public code does not keep', () => {
     const home = network.nodes.find(({ id }) => id === coordinator) as TestNode
     const asked = network.nodes.find(({ id }) => id !== coordinator) as TestNode
     home.crash()
-    await asked.put('k', { value: 2 })
+    await asked.put('k', { value: 2, update: true })
     home.restart()
     await network.advance('5m')
     const copy = network.replicas('k').find(({ node }) => node === coordinator)

@@ -102,11 +102,21 @@ describe('Halley: what the host offers beyond Comet', () => {
         'base64url'
       )
     })
-    await here.put(key, { value: says('one', 1) })
-    assert.equal(await codeOf(there.put(key, { value: says('one', 1) })), 'REFUSED', 'said before')
-    assert.equal(await codeOf(there.put(key, { value: says('two', 2, 'another key') })), 'REFUSED')
-    assert.equal(await codeOf(there.put(key, { value: { ...says('two', 2), text: 'three' } })), 'REFUSED')
-    await there.put(key, { value: says('two', 2) })
+    await here.put(key, { value: says('one', 1), update: true })
+    assert.equal(
+      await codeOf(there.put(key, { value: says('one', 1), update: true })),
+      'REFUSED',
+      'said before'
+    )
+    assert.equal(
+      await codeOf(there.put(key, { value: says('two', 2, 'another key'), update: true })),
+      'REFUSED'
+    )
+    assert.equal(
+      await codeOf(there.put(key, { value: { ...says('two', 2), text: 'three' }, update: true })),
+      'REFUSED'
+    )
+    await there.put(key, { value: says('two', 2), update: true })
     assert.equal((await here.get(key)).value, 'two')
     assert.equal(await onGet('return comet.hash("abc").slice(0, 16)'), 'ba7816bf8f01cfea')
   })

@@ -56,7 +56,7 @@ describe('Comet, ASO Extension API, host interaction', () => {
     assert.equal((await there.get(key)).value, 'last words')
     assert.equal((await here.get(key)).found, false)
     const updated = await deploy(here, 'onUpdate () { comet.deleteSelf() }')
-    await here.put(updated, { value: 1 })
+    await here.put(updated, { value: 1, update: true })
     assert.equal((await here.get(updated)).found, false)
     const ticking = await deploy(
       here,
@@ -66,11 +66,8 @@ describe('Comet, ASO Extension API, host interaction', () => {
     assert.equal((await here.get(ticking)).found, false)
   })
 
-  it('deleteSelf() does nothing where the object is only made, replaced, or asked whether it may be deleted', async () => {
-    assert.equal((await here.get(await deploy(here, 'onPut () { comet.deleteSelf() }'))).found, true)
-    const replaced = await deploy(here, 'onUpdate (incoming) { comet.deleteSelf(); return incoming }')
-    await here.put(replaced, { value: 1 })
-    assert.equal((await here.get(replaced)).value, 1)
+  it('deleteSelf() fails a creation, and does not overrule the veto of onDelete', async () => {
+    assert.equal(await codeOf(deploy(here, 'onPut () { comet.deleteSelf() }')), 'VALUE_INVALID')
     const kept = await deploy(here, 'onDelete () { comet.deleteSelf(); return false }')
     assert.equal(await codeOf(here.delete(kept)), 'REFUSED')
     assert.equal((await here.get(kept)).found, true)
@@ -163,8 +160,8 @@ describe('Comet, Remote Restriction: a caller is answered later once', () => {
     )
     const waiting = there.get(key, { wait: '5m' })
     await network.advance('10s')
-    await here.put(key, { value: 'first' })
-    await here.put(key, { value: 'second' })
+    await here.put(key, { value: 'first', update: true })
+    await here.put(key, { value: 'second', update: true })
     assert.equal((await waiting).value, 'first')
     assert.equal((await there.get(key)).value, null, 'who does not wait is answered at once')
   })
@@ -184,7 +181,7 @@ describe('Comet, Remote Restriction: a caller is answered later once', () => {
     const waiting = Array.from({ length: 150 }, () => there.get(key, { wait: '5m' }))
     await network.advance('10s')
     assert.equal((await here.get(key, { payload: 'count' })).value, 150)
-    await here.put(key, { value: 'rain' })
+    await here.put(key, { value: 'rain', update: true })
     for (const { value } of await Promise.all(waiting)) assert.equal(value, 'rain')
   })
 
@@ -195,9 +192,9 @@ describe('Comet, Remote Restriction: a caller is answered later once', () => {
        onUpdate (news) { for (const capability of this.waiting) comet.reply(capability, news) }`
     )
     await Promise.allSettled(Array.from({ length: 100 }, () => there.get(key, { wait: '10s' })))
-    assert.equal(await codeOf(here.put(key, { value: 'rain' })), 'HANDLER_THREW')
+    assert.equal(await codeOf(here.put(key, { value: 'rain', update: true })), 'HANDLER_THREW')
     await network.advance('2m')
-    assert.equal(await codeOf(here.put(key, { value: 'rain' })), 'ok')
+    assert.equal(await codeOf(here.put(key, { value: 'rain', update: true })), 'ok')
   })
 
   it('an event that fails replies to nobody', async () => {
@@ -208,8 +205,8 @@ describe('Comet, Remote Restriction: a caller is answered later once', () => {
     )
     const waiting = there.get(key, { wait: '5m' })
     await network.advance('10s')
-    assert.equal(await codeOf(here.put(key, { value: 'bad' })), 'HANDLER_THREW')
-    await here.put(key, { value: 'good' })
+    assert.equal(await codeOf(here.put(key, { value: 'bad', update: true })), 'HANDLER_THREW')
+    await here.put(key, { value: 'good', update: true })
     assert.equal((await waiting).value, 'good')
   })
 })

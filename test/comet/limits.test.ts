@@ -122,7 +122,8 @@ describe('Comet, Local Restriction, memory: 100 KB per object', () => {
   it('an object that grows is stopped with what it had', async () => {
     const key = await deploy(here, 'text: "", onUpdate (more) { this.text += more }')
     let put = 0
-    for (; put < 20; put++) if ((await codeOf(there.put(key, { value: 'x'.repeat(10_000) }))) !== 'ok') break
+    for (; put < 20; put++)
+      if ((await codeOf(there.put(key, { value: 'x'.repeat(10_000), update: true }))) !== 'ok') break
     assert.ok(put >= 3 && put <= 10, `${put} puts of 10,000 letters`)
     assert.equal(((await here.get(key)).value as { text: string }).text.length, put * 10_000)
   })
@@ -170,9 +171,9 @@ describe('Comet, Remote Restriction: an object can only interact with specific n
       here,
       'onUpdate ([capability, say]) { comet.reply(capability, say); return this }'
     )
-    await here.put(thief, { value: [stolen as string, 'forged'] })
+    await here.put(thief, { value: [stolen as string, 'forged'], update: true })
     await network.advance('5s')
-    await here.put(keeper, { value: 'true' })
+    await here.put(keeper, { value: 'true', update: true })
     assert.equal((await waiting).value, 'true')
   })
 })

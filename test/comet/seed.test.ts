@@ -6,6 +6,76 @@ import { nodesOf } from './deploy.ts'
 
 const two = (network: TestNetwork) => nodesOf(network, 4) as [TestNode, TestNode]
 
+// The three programs of the lecture, line for line. It leaves the body of selectReplicas open.
+const COUNTER = `export default {
+  value: 'Hello world!',
+  getCount: 0,
+  onGet () {
+    this.getCount = this.getCount + 1
+    return [this.value, this.getCount]
+  }
+}`
+
+const REPLICATION = `export default {
+  selectReplicas (neighbors) { return neighbors.slice(-2) },
+  async onTimer () {
+    const neighbors = await comet.lookup()
+    const replicas = this.selectReplicas(neighbors)
+    await comet.put(this, replicas)
+  }
+}`
+
+const MONITOR = `export default {
+  neighbors: {},
+  async onTimer () {
+    const neighbors = await comet.lookup()
+    this.neighbors[comet.systemTime()] = neighbors
+  }
+}`
+
+for (const [where, options] of Object.entries({
+  'on loopback': {},
+  'in a cluster with a secret': { secrets: ['ours'] },
+  'on an open network': { open: true }
+}))
+  describe(`Comet's three programs ${where}`, () => {
+    const start = () => createTestNetwork({ nodes: 8, story: false, ...options })
+
+    it('the counter counts the gets of every node', async () => {
+      await using network = await start()
+      await network.nodes[0]!.put('k', { code: COUNTER })
+      for (const [at, node] of network.nodes.entries())
+        assert.deepEqual((await node.get('k')).value, ['Hello world!', at + 1])
+    })
+
+    it('the replication scheme keeps copies at the nodes that it selects', async () => {
+      await using network = await start()
+      const [here] = two(network)
+      // Halley also calls selectReplicas by itself. Under another name, only comet.put can make the copies.
+      const codes = { k: REPLICATION, renamed: REPLICATION.replaceAll('selectReplicas', 'choose') }
+      for (const [key, code] of Object.entries(codes)) await here.put(key, { code })
+      assert.equal(network.replicas('renamed').length, 3)
+      await network.advance('61m')
+      for (const key of Object.keys(codes)) {
+        assert.equal(network.replicas(key).length, 5, key)
+        assert.equal((await here.inspect(key)).versions[0]!.timerFailures, undefined, key)
+        assert.deepEqual(network.logs(key), [])
+      }
+    })
+
+    it('the monitor records its neighbors every ten minutes', async () => {
+      await using network = await start()
+      const [here, there] = two(network)
+      await here.put('k', { code: MONITOR })
+      await network.advance('31m')
+      const { neighbors } = (await there.get('k')).value as { neighbors: Record<string, unknown[]> }
+      assert.deepEqual(
+        Object.values(neighbors).map(({ length }) => length),
+        [8, 8, 8]
+      )
+    })
+  })
+
 describe('Comet, ASO Example', () => {
   it('each replica keeps track of the number of gets on an object', async () => {
     await using network = await createTestNetwork()
@@ -29,23 +99,6 @@ describe('Comet, ASO Example', () => {
       'another replica, another count'
     )
   })
-
-  it('with the count in the object itself, as in the Lua text, it is the object’s, at all replicas', async () => {
-    await using network = await createTestNetwork()
-    const [here, there] = two(network)
-    await here.put('greeting', {
-      code: `export default {
-        value: 'Hello world!',
-        getCount: 0,
-        onGet () {
-          this.getCount = this.getCount + 1
-          return [this.value, this.getCount]
-        }
-      }`
-    })
-    for (const [at, node] of [here, there, here].entries())
-      assert.deepEqual((await node.get('greeting')).value, ['Hello world!', at + 1])
-  })
 })
 
 describe('Comet, Application: application-specific DHT', () => {
@@ -59,7 +112,7 @@ describe('Comet, Application: application-specific DHT', () => {
         async onTimer () {
           const neighbors = await comet.lookup()
           const replicas = this.selectReplicas(neighbors)
-          const answers = await comet.put(comet.getASOKey(), this, replicas)
+          const answers = await comet.put(this, replicas)
           comet.log(answers.map(({ node, error }) => error?.code ?? node).join())
         }
       }`
@@ -128,28 +181,8 @@ describe('Comet, Application: distributed tracker', () => {
       'c:1': [10, 0],
       'd:1': [50, 50]
     }))
-      await there.put('torrent', { value: { address, at } })
+      await there.put('torrent', { value: { address, at }, update: true })
     assert.deepEqual((await here.get('torrent', { payload: [1, 1] })).value, ['a:1', 'c:1'])
     assert.deepEqual((await here.get('torrent', { payload: [95, 0] })).value, ['b:1', 'd:1'])
-  })
-})
-
-describe('Comet, Application: self-monitoring DHT', () => {
-  it('an object that writes down its neighbours on its timer', async () => {
-    await using network = await createTestNetwork({ nodes: 5 })
-    const [here] = two(network)
-    await here.put('monitor', {
-      code: `export default {
-        neighbors: {},
-        async onTimer () {
-          const neighbors = await comet.lookup()
-          this.neighbors[comet.getSystemTime()] = neighbors
-        }
-      }`
-    })
-    await network.advance('31m')
-    const { neighbors } = (await here.get('monitor')).value as { neighbors: Record<string, { id: string }[]> }
-    assert.equal(Object.keys(neighbors).length, 3)
-    for (const seen of Object.values(neighbors)) assert.equal(seen.length, 5)
   })
 })

@@ -89,8 +89,8 @@ describe('Halley: onMerge(siblings), which Comet lacks', () => {
     await here.put('k', { code: source(body) })
     await network.advance('10s')
     network.partition([here])
-    await here.put('k', { value: { add: 'tea' } })
-    await there.put('k', { value: { add: 'cake' } })
+    await here.put('k', { value: { add: 'tea' }, update: true })
+    await there.put('k', { value: { add: 'cake' }, update: true })
     network.heal()
     return network
   }
@@ -108,8 +108,14 @@ describe('Halley: onMerge(siblings), which Comet lacks', () => {
     const code = source(
       `of: [], onMerge (siblings) { this.of = siblings.flatMap(({ state }) => state.of).sort(); return this }, onGet () { return this.of.join() }`
     )
-    await here.put('k', { code, value: { of: ['tea'] } })
+    network.partition([here])
+    await here.put('k', { code, value: { of: ['tea'] }, w: 1, r: 1 })
     await there.put('k', { code, value: { of: ['cake'] } })
+    network.heal()
+    for (let tries = 0; (await here.inspect('k')).versions.length < 2; tries++) {
+      assert.ok(tries < 3_000, 'the versions have not met')
+      await network.advance(20)
+    }
     const { value, siblings, coordinator } = await here.get('k')
     assert.deepEqual([value, siblings], ['cake,tea', undefined])
     network.nodes.find(({ id }) => id === coordinator)?.crash()
@@ -149,11 +155,13 @@ describe('Halley: onMerge(siblings), which Comet lacks', () => {
   })
 
   it('judges versions of its own code alone', async () => {
-    await using network = await createTestNetwork({ nodes: 4 })
-    const [here, there] = pair(network)
+    await using network = await createTestNetwork({ nodes: 3, r: 1, w: 1 })
+    const [here, there, third] = network.nodes as [TestNode, TestNode, TestNode]
+    for (const node of network.nodes) network.partition([node])
     await here.put('k', { code: source('a: 1, onMerge () { return { merged: true } }') })
     await there.put('k', { code: source('b: 1, onMerge () { return { merged: true } }') })
-    await there.put('k', { value: 'passive' })
+    await third.put('k', { value: 'passive' })
+    network.heal()
     await network.advance('2m')
     assert.equal((await here.get('k')).siblings?.length, 3)
   })

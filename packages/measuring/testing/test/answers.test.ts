@@ -18,28 +18,28 @@ const QUEUE = `export default {
     if (take) comet.answer(this.jobs.shift())
     if (spoil) throw new Error('spoilt')
   },
-  onDelete() { comet.answer(this.jobs) }
+  onDelete() { comet.answer(this.jobs); return true }
 }`
 
 describe('comet.answer', () => {
   it('answers a put and a delete, and leaves the object as it is', async (t) => {
     const { here, there } = await started(t)
     assert.equal((await here.put('queue', { code: QUEUE })).value, 'ready')
-    assert.equal((await there.put('queue', { value: { add: 'a' } })).value, 1)
-    assert.equal((await there.put('queue', { value: { add: 'b' } })).value, 2)
-    assert.equal((await here.put('queue', { value: { take: true } })).value, 'a')
-    assert.equal('value' in (await here.put('queue', { value: {} })), false)
+    assert.equal((await there.put('queue', { value: { add: 'a' }, update: true })).value, 1)
+    assert.equal((await there.put('queue', { value: { add: 'b' }, update: true })).value, 2)
+    assert.equal((await here.put('queue', { value: { take: true }, update: true })).value, 'a')
+    assert.equal('value' in (await here.put('queue', { value: {}, update: true })), false)
     assert.deepEqual((await there.delete('queue')).value, ['b'])
   })
 
   it('is dropped where the event fails, and answers null where nothing is given', async (t) => {
     const { here, there } = await started(t)
     await here.put('queue', { code: QUEUE, value: { jobs: ['a'] } })
-    await assert.rejects(there.put('queue', { value: { take: true, spoil: true } }), {
+    await assert.rejects(there.put('queue', { value: { take: true, spoil: true }, update: true }), {
       code: 'HANDLER_THREW'
     })
-    assert.equal((await there.put('queue', { value: { take: true } })).value, 'a')
-    assert.equal((await there.put('queue', { value: { take: true } })).value, null)
+    assert.equal((await there.put('queue', { value: { take: true }, update: true })).value, 'a')
+    assert.equal((await there.put('queue', { value: { take: true }, update: true })).value, null)
   })
 
   it('answers a get whose onGet returns nothing, also one that waits', async (t) => {
@@ -51,22 +51,21 @@ describe('comet.answer', () => {
 })
 
 describe('the answer of a put', () => {
-  it('names the code that runs, and says that it was kept', async (t) => {
+  it('names the code that runs', async (t) => {
     const { here, there } = await started(t)
-    const { code, codeKept } = await here.put('queue', { code: QUEUE })
+    const { code } = await here.put('queue', { code: QUEUE })
     assert.match(code ?? '', /^[0-9a-f]{64}$/)
-    assert.equal(codeKept, undefined)
-    const ignored = await there.put('queue', { code: 'export default {}' })
-    assert.deepEqual([ignored.code, ignored.codeKept], [code, true])
-    assert.equal((await there.put('queue', { code: QUEUE })).codeKept, undefined)
+    assert.equal((await there.put('queue', { code: QUEUE })).code, code)
+    assert.equal((await there.put('queue', { value: {}, update: true })).code, code)
     assert.equal((await here.put('plain', { value: 1 })).code, undefined)
   })
 
   it('names the versions, where a put has made one more', async (t) => {
     const { here, there } = await started(t)
+    const { context } = await there.get('colour')
     const first = await here.put('colour', { value: 'blue' })
     assert.equal(first.concurrent, undefined)
-    const second = await there.put('colour', { value: 'green' })
+    const second = await there.put('colour', { value: 'green', context })
     assert.deepEqual([...(second.concurrent ?? [])].sort(), [...first.versions, ...second.versions].sort())
   })
 })
@@ -74,11 +73,12 @@ describe('the answer of a put', () => {
 describe('set', () => {
   it('replaces a value any number of times, through any node', async (t) => {
     const { here, there } = await started(t)
+    const { context } = await here.get('colour')
     for (const [at, node] of [here, there, here, there].entries()) {
       assert.equal((await node.set('colour', at)).concurrent, undefined)
       assert.deepEqual((await here.get('colour')).value, at)
     }
-    await here.put('colour', { value: 'a second version' })
+    await here.put('colour', { value: 'a second version', context })
     assert.equal((await there.get('colour')).siblings?.length, 2)
     await there.set('colour', { r: 1 }, { ttl: '1h' })
     const { value, siblings } = await here.get('colour')
@@ -118,7 +118,7 @@ describe('set', () => {
     await network.advance('2m')
     const { siblings } = await there.get('count')
     assert.equal(siblings?.length, 2)
-    assert.equal((await there.set('count', { add: 1 })).concurrent, undefined)
+    assert.equal((await there.set('count', { add: 1 }, { update: true })).concurrent, undefined)
     assert.equal((await here.get('count')).siblings, undefined)
   })
 

@@ -119,15 +119,21 @@ test('a context stays current while ticks change nothing', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes as [TestNode]
   const code = (tick: string): string =>
-    `export default { ticks: 0, onPut() { comet.setTimer('look', { every: '1s' }) }, onTimer() { ${tick} } }`
+    `export default {
+      ticks: 0,
+      onPut() { comet.setTimer('look', { every: '1s' }) },
+      onTimer() { ${tick} },
+      onUpdate(text) { this.text = text },
+      onGet() { return this.text }
+    }`
   const stale = async (key: string, tick = '') => {
     const { context } = await node.put(key, { code: code(tick) })
     await network.advance('3s')
     return context
   }
-  await node.put('matched', { value: 'new', ifMatch: await stale('matched') })
-  await node.put('replaced', { value: 'new', context: await stale('replaced') })
-  await node.put('counted', { value: 'new', context: await stale('counted', TICKS.counting) })
+  await node.put('matched', { value: 'new', update: true, ifMatch: await stale('matched') })
+  await node.put('replaced', { value: 'new', update: true, context: await stale('replaced') })
+  await node.put('counted', { value: 'new', update: true, context: await stale('counted', TICKS.counting) })
   await node.delete('deleted', { context: await stale('deleted') })
   for (const key of ['matched', 'replaced', 'counted']) {
     const { value, siblings } = (await node.get(key))!
@@ -135,7 +141,7 @@ test('a context stays current while ticks change nothing', async () => {
   }
   assert.equal(await answerOf(node, 'deleted'), 'not found')
   const context = await stale('changed', TICKS.counting)
-  await assert.rejects(node.put('changed', { value: 'new', ifMatch: context }), {
+  await assert.rejects(node.put('changed', { value: 'new', update: true, ifMatch: context }), {
     code: 'PRECONDITION_FAILED'
   })
   await assert.rejects(node.delete('changed', { context }), { code: 'CONFLICT' })
@@ -187,7 +193,7 @@ test('refused puts use up the budget of their sender, not that of the object', a
   for (let left = 20; left > 0 && failure.code === 'REFUSED'; left--)
     failure = await network.advance('2s').then(send)
   assert.deepEqual([failure.code, failure.details.payer], ['BUDGET_EXCEEDED', 'sender'])
-  await second.as('ann').put('note', { value: 'new' })
+  await second.as('ann').put('note', { value: 'new', update: true })
 })
 
 test('what one client of a node wastes does not lock out the others', async () => {
@@ -207,17 +213,18 @@ test('what one client of a node wastes does not lock out the others', async () =
   const waste = async (key: string): Promise<number> => {
     let puts = 0
     const putting = async () => {
-      for (; puts < 1_000; puts++) await gateway.put(key, { value: 'waste', address: '192.0.2.1' })
+      for (; puts < 1_000; puts++)
+        await gateway.put(key, { value: 'waste', address: '192.0.2.1', update: true })
     }
     await assert.rejects(putting, { code: 'BUDGET_EXCEEDED' })
     return puts
   }
   const [own, costly] = [await create(gateway), await create(author)]
   await waste(costly)
-  await gateway.put(costly, { value: 'count', address: '192.0.2.2' })
+  await gateway.put(costly, { value: 'count', address: '192.0.2.2', update: true })
   // A new key allows no put once the budget of the whole node is used up.
   while ((await waste(await create(author))) > 0) assert.ok(count < 100)
-  await gateway.put(own, { value: 'count', address: '192.0.2.2' })
+  await gateway.put(own, { value: 'count', address: '192.0.2.2', update: true })
 })
 
 test('a tick does not make an earlier write seem the latest, but is itself later than another tick', async () => {

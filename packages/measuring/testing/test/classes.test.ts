@@ -267,7 +267,7 @@ for (const { kind, members, placement } of KINDS) {
     await network.advance('2m')
     assert.deepEqual(await countsOf(a), { 1: 3, 2: 1 })
     assert.equal((await space.get('counter/get')).value, 11)
-    await space.put('counter/put', { value: 5 })
+    await space.put('counter/put', { value: 5, update: true })
     await space.delete('counter/delete')
     assert.deepEqual(await countsOf(a), { 1: 0, 2: 3 })
     const counts = await Promise.all(['tick', 'get', 'put'].map((id) => counter(a, id).read()))

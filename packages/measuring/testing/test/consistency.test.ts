@@ -127,10 +127,10 @@ describe('one winner, with strict', () => {
       }
     }`
     const { network, homes } = await networkWith(t, { code }, STRICT)
-    const first = homes[0].put(KEY, { value: { user: 'ann' } })
+    const first = homes[0].put(KEY, { value: { user: 'ann' }, update: true })
     await network.advance(1)
     homes[0].pause(2_000)
-    await Promise.all([first, homes[1].put(KEY, { value: { user: 'ben' } })])
+    await Promise.all([first, homes[1].put(KEY, { value: { user: 'ben' }, update: true })])
     assert.deepEqual(await versionsAt(homes[2]), ['{"user":"ann"}', '{"user":"ben"}'])
   })
 })

@@ -22,7 +22,7 @@ test('an object that copies itself to all near nodes every ten minutes stays at 
   assert.equal(network.replicas('letter').length, 3)
   await advance('11m')
   assert.equal(network.replicas('letter').length, 12)
-  await nodes[5]!.put('letter', { value: { text: 'two' } })
+  await nodes[5]!.put('letter', { value: { text: 'two' }, update: true })
   await advance('11m')
   assert.deepEqual(texts(network), Array(12).fill('two'))
   await nodes[0]!.delete('letter')

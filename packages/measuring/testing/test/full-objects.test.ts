@@ -51,7 +51,7 @@ test('an object grows to its limit, is refused more, and can then be read, shrun
   await here.put('board', { code: BOARD })
   for (const add of [500, 50, 5, 1]) {
     const grow = async () => {
-      for (;;) await here.put('board', { value: { add } })
+      for (;;) await here.put('board', { value: { add }, update: true })
     }
     await assert.rejects(grow, {
       code: 'STATE_TOO_LARGE',
@@ -63,7 +63,7 @@ test('an object grows to its limit, is refused more, and can then be read, shrun
   const full = await count()
 
   await network.advance('1m')
-  await here.put('board', { value: { remove: 0 } })
+  await here.put('board', { value: { remove: 0 }, update: true })
   assert.equal(await count(), full - 1)
 
   const holder = network.nodes.find(({ id }) => id === network.replicas('board')[0]?.node) as TestNode
@@ -73,8 +73,11 @@ test('an object grows to its limit, is refused more, and can then be read, shrun
   ) as TestNode
   network.partition([holder, helper])
   await network.advance('30s')
-  await holder.put('board', { value: { remove: 1 } })
-  await (others.find((node) => node !== helper) as TestNode).put('board', { value: { remove: 2 } })
+  await holder.put('board', { value: { remove: 1 }, update: true })
+  await (others.find((node) => node !== helper) as TestNode).put('board', {
+    value: { remove: 2 },
+    update: true
+  })
   network.heal()
   await network.advance('1m')
   assert.equal(await count(), full - 2)
@@ -114,7 +117,10 @@ test('the deepest state is merged, and the deepest payload and result of a call 
   await here.put('deep', { code, value: { deep } })
   await network.advance('1s')
   network.partition([here])
-  await Promise.all([here.put('deep', { value: 'here' }), there.put('deep', { value: 'there' })])
+  await Promise.all([
+    here.put('deep', { value: 'here', update: true }),
+    there.put('deep', { value: 'there', update: true })
+  ])
   network.heal()
   await network.advance('2m')
 
@@ -135,8 +141,10 @@ test('single objects of both kinds use zod and nanoid, and may have 1 MiB of cod
     [here.ordered, there.ordered]
   ] as const) {
     await writer.put('signup', { code })
-    await reader.put('signup', { value: { name: 'billie' } })
-    await assert.rejects(reader.put('signup', { value: { name: 'b' } }), { code: 'HANDLER_THREW' })
+    await reader.put('signup', { value: { name: 'billie' }, update: true })
+    await assert.rejects(reader.put('signup', { value: { name: 'b' }, update: true }), {
+      code: 'HANDLER_THREW'
+    })
     assert.match(
       JSON.stringify((await reader.get('signup')).value),
       /^{"users":{"[\w-]{21}":{"name":"billie"}}}$/

@@ -37,41 +37,36 @@ async function reach(code: string, request: (at: number) => Promise<unknown>): P
 for (const bytes of [1, 1_000_000])
   test(`SIBLINGS_FULL with values of ${bytes} bytes: put with the context of a get`, async () => {
     await using all = await begin()
-    const put = (at: number, more = {}) =>
-      all.node.put('k', { value: new Uint8Array(bytes).fill(at), ...more })
+    const { context: ofNothing } = await all.node.get('k')
+    const put = (at: number, context = ofNothing) =>
+      all.node.put('k', { value: new Uint8Array(bytes).fill(at), context })
     assert.match((await reach('SIBLINGS_FULL', put)).message, /put with the context/)
-    await put(99, { context: (await all.node.get('k')).context })
+    await put(99, (await all.node.get('k')).context)
     assert.equal((await all.node.get('k')).siblings, undefined)
   })
 
-for (const hasCode of [false, true])
-  test(`more siblings than a record holds: ${hasCode ? 'deploy an onMerge' : 'put with the context of a get'}`, async () => {
-    await using all = await begin({ nodes: 5, n: 5, r: 1, w: 1 })
-    const { network, node } = all
-    const code = (more = '') => `export default { items: [], ${more} }`
-    const put = (at: TestNode, items: unknown[], more = {}) =>
-      at.put('k', { value: { items } as Value, ...(hasCode && { code: code() }), ...more })
-    await put(node, [])
-    await network.advance('5s')
-    for (const one of network.nodes) network.partition([one])
-    await network.advance('20s')
-    for (const one of network.nodes) await reach('SIBLINGS_FULL', (at) => put(one, [`${one.id} ${at}`]))
-    network.heal()
-    await network.advance('1m')
-    const merge = 'onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort() }'
-    const joinAll = async () => {
-      const { value, context, siblings = [{ value }] } = await node.get('k')
-      const items = siblings.flatMap(({ value }) => (value as { items: unknown[] }).items)
-      await put(node, [...new Set(items)], { context })
-    }
-    // A record takes the remaining versions only after the first round has made room.
-    for (const _ of [1, 2]) {
-      await (hasCode ? node.deploy('k', { code: code(merge) }) : joinAll())
-      await network.advance('5m')
-    }
-    const { value, siblings } = await node.get('k')
-    assert.deepEqual([siblings, (value as { items: unknown[] }).items.length], [undefined, 5 * 15])
-  })
+test('more siblings than a record holds: put with the context of a get', async () => {
+  await using all = await begin({ nodes: 5, n: 5, r: 1, w: 1 })
+  const { network, node } = all
+  const { context: ofNothing } = await node.get('k')
+  await node.set('k', [])
+  await network.advance('5s')
+  for (const one of network.nodes) network.partition([one])
+  await network.advance('20s')
+  for (const one of network.nodes)
+    await reach('SIBLINGS_FULL', (at) => one.put('k', { value: [`${one.id} ${at}`], context: ofNothing }))
+  network.heal()
+  await network.advance('1m')
+  // A record takes the remaining versions only after the first round has made room.
+  for (const _ of [1, 2]) {
+    const { value, context, siblings = [{ value }] } = await node.get('k')
+    const items = siblings.flatMap(({ value }) => value as string[])
+    await node.put('k', { value: [...new Set(items)], context })
+    await network.advance('5m')
+  }
+  const { value, siblings } = await node.get('k')
+  assert.deepEqual([siblings, (value as string[]).length], [undefined, 5 * 15])
+})
 
 for (const [code, work] of [
   ['INSTRUCTIONS_EXCEEDED', 'for (;;);'],
@@ -85,9 +80,9 @@ for (const [code, work] of [
     const object = (body: string) =>
       `export default { count: 0, onTimer() {}, onUpdate() { ${body}; this.count++ } }`
     await all.node.put('k', { code: object(work) })
-    await assert.rejects(all.node.put('k', { value: 1 }), { code })
+    await assert.rejects(all.node.put('k', { value: 1, update: true }), { code })
     await all.node.deploy('k', { code: object('') })
-    await all.node.put('k', { value: 1 })
+    await all.node.put('k', { value: 1, update: true })
     assert.deepEqual((await all.node.get('k')).value, { count: 1 })
   })
 
@@ -101,15 +96,15 @@ test('BUDGET_EXCEEDED: wait as long as it says, or replace the code through any 
   const overspend = () =>
     reach('BUDGET_EXCEEDED', async (at) => {
       await network.advance(20)
-      await other.put('k', { value: `${at % 10}`.repeat(90_000) })
+      await other.put('k', { value: `${at % 10}`.repeat(90_000), update: true })
     })
   const { details } = await overspend()
   await network.advance(details.retryAfterMs as number)
-  await other.put('k', { value: '' })
+  await other.put('k', { value: '', update: true })
   await overspend()
   await other.deploy('k', { code: object("this.text = 'cheap'"), ...asOwner })
   await network.advance('5s')
-  await other.put('k', { value: '' })
+  await other.put('k', { value: '', update: true })
   assert.deepEqual((await node.get('k')).value, { text: 'cheap' })
 })
 
@@ -136,7 +131,8 @@ test('STATE_TOO_LARGE: a full object gets code that shrinks it', async () => {
   await using all = await begin({ open: true })
   const object = (more: string) => `export default { text: '', onGet() { return this.text.length }, ${more} }`
   await all.node.put('k', { code: object("onUpdate(bytes) { this.text += 'x'.repeat(bytes) }") })
-  for (const value of [10_000, 500, 20, 1]) await reach('STATE_TOO_LARGE', () => all.node.put('k', { value }))
+  for (const value of [10_000, 500, 20, 1])
+    await reach('STATE_TOO_LARGE', () => all.node.put('k', { value, update: true }))
   await all.node.deploy('k', {
     code: object("cleared: 0, onUpgrade(previous) { Object.assign(this, previous, { text: '' }) }")
   })
@@ -224,7 +220,7 @@ for (const [code, work, limits] of [
     const run = async (options: TestNetworkOptions) => {
       await using all = await begin({ open: true, ...options })
       await all.node.put('k', { code: `export default { parts: [], onUpdate() { ${work} } }` })
-      for (const value of [1, 2, 3]) await all.node.put('k', { value })
+      for (const value of [1, 2, 3]) await all.node.put('k', { value, update: true })
     }
     await assert.rejects(run({}), { code })
     await run({ limits })

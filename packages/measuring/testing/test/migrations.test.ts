@@ -193,11 +193,17 @@ test('no handler makes a migration run again, or not at all, whenever it replace
   ]
   const { node, list, deploy, settled } = await priced(t, without)
   const replace = async (progress: object) => {
-    await node.ordered.put('prices/a', { value: { name: 'forged', '#halley:migrations': { ...progress } } })
+    await node.ordered.put('prices/a', {
+      value: { name: 'forged', '#halley:migrations': { ...progress } },
+      update: true
+    })
     await Promise.all([list.reset(), list.add('item1', (await list.prices())[0]!)])
-    await node.ordered.put('prices/a', { value: { name: 'plain' } })
+    await node.ordered.put('prices/a', { value: { name: 'plain' }, update: true })
   }
-  await node.ordered.put('prices/a', { value: { name: 'forged', '#halley:migrations': { cents: true } } })
+  await node.ordered.put('prices/a', {
+    value: { name: 'forged', '#halley:migrations': { cents: true } },
+    update: true
+  })
   await deploy(first)
   assert.deepEqual(await list.prices(), [100, 200, 3])
   await replace({})

@@ -145,14 +145,13 @@ test('each timer has its own failure, and of cleared ones the latest are kept', 
 
 test('a put says so if the object keeps its lifetime, or chooses its own', async () => {
   await using network = await createTestNetwork({ nodes: 4 })
-  const code = `export default { onUpdate(incoming) { if (incoming.replace) return incoming; this.n = incoming.n } }`
+  const code = 'export default { onUpdate(n) { this.n = n } }'
   for (const node of [network.nodes[3]!, network.nodes[3]!.ordered]) {
     const isIgnored = async (options: object) => (await node.put('k', options)).ttlIgnored
     assert.equal(await isIgnored({ code, ttl: '1h' }), undefined)
-    assert.equal(await isIgnored({ value: { n: 1 }, ttl: '2h' }), true)
-    assert.equal(await isIgnored({ code, value: { n: 2 }, ttl: '2h' }), true)
-    assert.equal(await isIgnored({ value: { n: 3 } }), undefined)
-    assert.equal(await isIgnored({ value: { replace: true }, ttl: '2h' }), undefined)
+    assert.equal(await isIgnored({ code, ttl: '2h' }), true)
+    assert.equal(await isIgnored({ code }), undefined)
+    assert.equal(await isIgnored({ value: 3, update: true }), undefined)
   }
   const choosing = `export default { replication: { lifetime: '1h' } }`
   assert.equal((await network.nodes[0]!.put('own', { code: choosing, ttl: '1m' })).ttlIgnored, true)

@@ -197,7 +197,7 @@ test('a single object takes messages in onMessage, and sends from a timer and wh
   const code = `export default {
     onMessage(message) { comet.setTimer('later', { after: '1m' }); return message },
     onTimer() { comet.send('peer/b').open('tick') },
-    onDelete() { comet.send('peer/b').open('gone') }
+    onDelete() { comet.send('peer/b').open('gone'); return true }
   }`
   await node.ordered.put('single', { code })
   await world.call('a', 'tell', 'single', 'hello', [[1]])

@@ -97,7 +97,7 @@ test('a failing onMerge is deployed, named by the error, and corrected', async (
 test('large siblings take an onMerge, also if onUpgrade enlarges them', async () => {
   await using all = await begin()
   const deploy = (more: string) => all.west.deploy('list', { code: list(more), ...asOwner })
-  const grow = (bytes: number) => `onUpgrade(previous) { this.items = previous.items }, ${padding(bytes)}`
+  const grow = (bytes: number) => `onUpgrade() { this.padding = 'x'.repeat(${bytes}) },`
   await all.west.put('list', { code: list(padding(20_000)), ...asOwner })
   await all.splitUntil(16)
   await assert.rejects(deploy(grow(45_000)), FULL)
@@ -184,10 +184,11 @@ for (const write of ['put', 'get'])
       onUpdate(isEnd) { if (isEnd) comet.deleteSelf(); else this.count++ },
       onGet() { return ++this.count }
     }`
-    const count = () => (write === 'get' ? all.west.get('list') : all.west.put('list', { value: false }))
+    const count = () =>
+      write === 'get' ? all.west.get('list') : all.west.put('list', { value: false, update: true })
     await all.west.put('list', { code })
     for (let round = 0; round < 16; round++)
-      await all.apart(() => count().then(() => all.east.put('list', { value: true })))
+      await all.apart(() => count().then(() => all.east.put('list', { value: true, update: true })))
     assert.equal(all.siblings(), 17)
     await count()
     await all.network.advance('5s')
@@ -196,10 +197,10 @@ for (const write of ['put', 'get'])
 
 test('with a rival beside it, an object is repaired, and the rival cannot take its room', async () => {
   await using network = await createTestNetwork({ open: true, nodes: 6, story: false })
-  const code = (more = '') => `export default { items: [], onGet() { return this.items.length }, ${more} }`
-  const large = (item: number) => ({ items: [item], padding: 'x'.repeat(90_000) })
+  const code = (more = '') =>
+    `export default { items: [], onUpdate(item) { this.items.push(item) }, onGet() { return this.items.length }, ${more} }`
   const [owner] = network.nodes as [TestNode]
-  await owner.put('k', { code: code(), value: large(0) })
+  await owner.put('k', { code: code(), value: { padding: 'x'.repeat(90_000) }, r: 1, w: 1 })
   await network.advance('1s')
   const strangers = network.nodes.filter(({ id }) => !network.replicas('k').some(({ node }) => node === id))
   const stranger = strangers.find((node) => node !== owner) as TestNode
@@ -210,13 +211,21 @@ test('with a rival beside it, an object is repaired, and the rival cannot take i
   await stranger.deploy('k', { code: code('onDelete: () => false'), adopt: true, ...asStranger })
   network.heal()
   await network.advance('2m')
-  for (let item = 1; item < 7; item++) await owner.put('k', { code: code(), value: large(item) })
-  await assert.rejects(owner.put('k', { code: code(), value: large(7) }), FULL)
+  const [west, east] = network.nodes.filter((node) => !strangers.includes(node)) as [TestNode, TestNode]
+  // Each partition leaves one sibling more.
+  for (let round = 0; round < 7; round++) {
+    network.partition([west])
+    await network.advance('10s')
+    for (const node of [west, east]) await node.put('k', { value: `${node.id} ${round}`, update: true })
+    network.heal()
+    await network.advance('1m')
+  }
+  await assert.rejects(owner.put('k', { value: 'more', update: true }), FULL)
 
   const inflated = `${code(BROKEN)} // ${'x'.repeat(60_000)}`
   await assert.rejects(stranger.deploy('k', { code: inflated, ...asStranger }), { code: 'SIBLINGS_FULL' })
   await owner.deploy('k', { code: `${code(MERGE)} // ${'x'.repeat(10_000)}` })
-  assert.equal((await owner.get('k')).value, 7)
+  assert.equal((await owner.get('k')).value, 14)
 })
 
 test('an always-writable class takes a corrected onMerge', async () => {
@@ -241,25 +250,27 @@ test('an always-writable class takes a corrected onMerge', async () => {
 })
 
 test('the advice for plain values beside code works', async () => {
-  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
-  const node = network.nodes[0]!
-  // Without an onUpdate, a put without a context adds a sibling.
-  await node.put('k', { code: 'export default { items: [] }' })
-  for (let at = 0; at < 15; at++) await node.put('k', { value: at })
-  await assert.rejects(node.put('k', { value: 'more' }), {
-    code: 'SIBLINGS_FULL',
-    message: /plain values beside its code/
+  await using all = await begin({ open: false })
+  const { west, east } = all
+  const code = (more = '') => `export default { gets: 0, onGet() { return ++this.gets }, ${more} }`
+  const { context } = await east.get('list')
+  await all.apart(async () => {
+    await west.put('list', { code: code() })
+    for (let at = 0; at < 16; at++) await east.put('list', { value: at, context })
   })
-  const { context } = await node.get('k')
-  await node.put('k', { code: 'export default { items: [] }', value: { items: ['kept'] }, context })
-  assert.deepEqual((await node.get('k')).value, { items: ['kept'] })
+  await assert.rejects(west.get('list'), { code: 'SIBLINGS_FULL', message: /no onUpdate, deploy one first/ })
+  await west.deploy('list', { code: code('onUpdate() {}') })
+  await west.put('list', { value: null, update: true })
+  const { value, siblings } = await west.get('list')
+  assert.deepEqual([value, siblings], [1, undefined])
 })
 
 test('a deploy takes plain siblings that are as large as its state may be', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!
+  const { context } = await node.get('k')
   for (const item of ['a', 'b'])
-    await node.put('k', { value: { items: [item], padding: 'x'.repeat(200_000) } })
+    await node.put('k', { value: { items: [item], padding: 'x'.repeat(200_000) }, context })
   await node.deploy('k', { code: list(MERGE) })
   assert.equal((await node.get('k')).value, 2)
 })

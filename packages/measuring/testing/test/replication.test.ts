@@ -6,7 +6,7 @@ import { createTestNetwork, type TestNetwork } from '../src/index.ts'
 const CODE = `export default {
   text: 'one',
   replication: { n: 3, r: 2, w: 2 },
-  onUpdate (incoming) { Object.assign(this, incoming); return this },
+  onUpdate ({ text, replication = this.replication }) { this.text = text; this.replication = replication },
   onGet ({ payload }) {
     if (payload !== undefined) this.replication = payload
     return this.text
@@ -32,7 +32,7 @@ test('a handler can raise and lower the number of copies', async () => {
   await network.nodes[4]!.get('letter', { payload: { n: 7, r: 3, w: 4 } })
   await network.advance('2m')
   assert.deepEqual(copies(network), Array(7).fill('one'))
-  await network.nodes[5]!.put('letter', { value: { text: 'two' } })
+  await network.nodes[5]!.put('letter', { value: { text: 'two' }, update: true })
   await network.advance('1m')
   assert.deepEqual(copies(network), Array(7).fill('two'))
   await network.nodes[6]!.get('letter', { payload: { n: 2, r: 1, w: 2 } })
@@ -63,7 +63,7 @@ test('no acknowledged write is lost while the number of copies changes and nodes
     const down = nodes[item % 9]!
     down.crash()
     await network.advance('20s')
-    await nodes[9]!.put('letter', { value: { item, n } }).then(
+    await nodes[9]!.put('letter', { value: { item, n }, update: true }).then(
       () => acknowledged.push(item),
       () => {}
     )
@@ -82,7 +82,7 @@ test('a lifetime begins with the event that sets it, and other events do not ext
   await using network = await begun(CODE.replace('n: 3, r: 2, w: 2', "lifetime: '10m'"))
   const get = async () => (await network.nodes[3]!.get('letter')).value
   await network.advance('6m')
-  await network.nodes[2]!.put('letter', { value: { text: 'two' } })
+  await network.nodes[2]!.put('letter', { value: { text: 'two' }, update: true })
   await network.advance('3m')
   assert.equal(await get(), 'two')
   await network.nodes[2]!.get('letter', { payload: { lifetime: '20m' } })
@@ -104,7 +104,7 @@ test('invalid settings are refused, and change nothing', async () => {
     [{ lifetime: 0 }, 'DURATION_INVALID']
   ] as const)
     await assert.rejects(
-      network.nodes[0]!.put('letter', { value: { text: 'two', replication } }),
+      network.nodes[0]!.put('letter', { value: { text: 'two', replication }, update: true }),
       { code },
       JSON.stringify(replication)
     )
@@ -116,17 +116,20 @@ test('an object can set how often selectReplicas runs', async () => {
     `export default {
       replication: { every: '2m' },
       selectReplicas (neighbors) { comet.log('chosen'); return neighbors.slice(0, 5) },
-      onUpdate (incoming) { Object.assign(this, incoming); return this }
+      onUpdate ({ replication }) { this.replication = replication }
     }`
   )
   const chosen = () => network.logs('letter').length
   await network.advance('21m')
   assert.ok(chosen() >= 10 && chosen() <= 12, `${chosen()} times`)
   const before = chosen()
-  await network.nodes[1]!.put('letter', { value: { replication: { every: '1h' } } })
+  await network.nodes[1]!.put('letter', { value: { replication: { every: '1h' } }, update: true })
   await network.advance('30m')
   assert.equal(chosen(), before)
-  await assert.rejects(network.nodes[1]!.put('letter', { value: { replication: { every: '1s' } } }), {
-    code: 'DURATION_INVALID'
-  })
+  await assert.rejects(
+    network.nodes[1]!.put('letter', { value: { replication: { every: '1s' } }, update: true }),
+    {
+      code: 'DURATION_INVALID'
+    }
+  )
 })

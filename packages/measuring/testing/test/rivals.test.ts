@@ -35,7 +35,7 @@ async function withRival(network: TestNetwork, code: string): Promise<TestNode> 
   const isHome = ({ id }: TestNode): boolean =>
     replicas.some(({ node, role }) => node === id && role === 'home')
   const [home, others] = [network.nodes.find(isHome)!, network.nodes.filter((node) => !isHome(node))]
-  await home.as('alice').put(KEY, { value: 'first' })
+  await home.as('alice').put(KEY, { value: 'first', update: true })
   await network.until(() => network.replicas(KEY).length === 3, '3m')
   network.partition(others)
   await network.advance('20s')
@@ -68,8 +68,8 @@ for (const [what, onUpdate] of Object.entries({
       before.find(({ updates }) => updates),
       { updates: 1, gets: 2, secret: 'of 1', name: 'first' }
     )
-    await alice.set(KEY, 'second')
-    await alice.put(KEY, { value: 'third' })
+    await alice.set(KEY, 'second', { update: true })
+    await alice.put(KEY, { value: 'third', update: true })
     assert.deepEqual(
       (await answersAt(alice)).find(({ updates }) => updates),
       { updates: 3, gets: 3, secret: 'of 2', name: 'third' }
@@ -81,14 +81,14 @@ for (const [what, onUpdate] of Object.entries({
 test('a private cluster has no rivals: the null of any version refuses the whole put', async () => {
   await using network = await createTestNetwork({ nodes: 6 })
   const home = await withRival(network, spy('return null'))
-  await assert.rejects(home.as('alice').put(KEY, { value: 'second' }), { code: 'REFUSED' })
+  await assert.rejects(home.as('alice').put(KEY, { value: 'second', update: true }), { code: 'REFUSED' })
 })
 
 test('on an open network, the same code with another owner is a rival too, and both still refuse everybody else', async () => {
   await using network = await createTestNetwork({ nodes: 6, open: true })
   const home = await withRival(network, REAL)
-  await home.as('alice').put(KEY, { value: 'second' })
-  await assert.rejects(home.as('eve').put(KEY, { value: 'third' }), { code: 'REFUSED' })
+  await home.as('alice').put(KEY, { value: 'second', update: true })
+  await assert.rejects(home.as('eve').put(KEY, { value: 'third', update: true }), { code: 'REFUSED' })
   await assert.rejects(home.as('eve').delete(KEY), { code: 'REFUSED' })
   const answers = (await answersAt(home)).map(({ updates, name }) => [updates, name])
   assert.deepEqual(answers.sort(), [

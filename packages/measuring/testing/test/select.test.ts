@@ -56,7 +56,7 @@ test('copies are sent again only if the object or its choice has changed', async
   await made.advance('100m')
   assert.equal(holders(made).length, 12)
   assert.equal(sent(made, 'write', before), 0)
-  await made.nodes[1]!.put('letter', { value: { text: 'two' } })
+  await made.nodes[1]!.put('letter', { value: { text: 'two' }, update: true })
   await made.advance('11m')
   for (const { node, versions } of nonEmpty(made.replicas('letter')))
     assert.deepEqual(versions[0]?.state, { text: 'two' }, node)
@@ -93,7 +93,7 @@ test('an invalid result of selectReplicas is a failure, and the present copies s
   })
   await made.advance('1m')
   for (const choice of ['number', 'stranger', 'many']) {
-    await made.nodes[0]!.put('letter', { value: { choice } })
+    await made.nodes[0]!.put('letter', { value: { choice }, update: true })
     await made.advance('6m')
     assert.equal(holders(made).length, 8, choice)
   }

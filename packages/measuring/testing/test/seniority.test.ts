@@ -78,15 +78,15 @@ for (const [who, terms] of Object.entries<Contest>({
     })
 
     const value = { word: 'theirs', text: 'defaced' }
-    await assert.rejects(laptop.put(key, { value }), { code: 'REFUSED' })
+    await assert.rejects(laptop.put(key, { value, update: true }), { code: 'REFUSED' })
     await assert.rejects(laptop.delete(key, { payload: 'theirs' }), { code: 'REFUSED' })
     const { context } = await owner.get(key, { payload: 'secret' })
-    await laptop.put(key, { value, pin: theirPin })
-    await owner.put(key, { value: { word: 'mine', text: 'new' }, pin, ifMatch: context })
+    await laptop.put(key, { value, pin: theirPin, update: true })
+    await owner.put(key, { value: { word: 'mine', text: 'new' }, pin, ifMatch: context, update: true })
     await assertValue(network.nodes, key, 'new')
 
     await owner.delete(key, { payload: 'mine', pin })
-    await laptop.put(key, { value, pin: theirPin })
+    await laptop.put(key, { value, pin: theirPin, update: true })
     await assertValue(network.nodes, key, undefined)
     const rival = await owner.get(key, { pin: theirPin, payload: 'state' })
     assert.deepEqual(rival.value, { text: 'defaced', heard: ['a', 'b', 'c'], ticks: 0 })

@@ -24,14 +24,14 @@ test('each kind of request is signed with its options, in both key spaces', asyn
   const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
   for (const space of [node, node.ordered]) {
     const { context } = await space.put('k', { code, ttl: '1h', user, ...asOwner })
-    await space.put('k', { value: new Map([[1, 2]]), ifMatch: context, user })
-    await space.set('k', 1, { ttl: 'keep', user })
+    await space.put('k', { value: new Map([[1, 2]]), ifMatch: context, user, update: true })
+    await space.set('k', 1, { ttl: 'keep', update: true, user })
     assert.deepEqual((await space.get('k', { payload: 1, user })).value, seenAfter(3))
     await assert.rejects(space.delete('k', { user: await createUser() }), { code: 'REFUSED' })
     assert.equal((await space.delete('k', { user })).found, true)
   }
   await node.deploy('new', { code, user })
-  await node.put('new', { value: 1, w: 3, user })
+  await node.put('new', { value: 1, w: 3, user, update: true })
   assert.deepEqual((await node.get('new', { user })).value, seenAfter(2))
 })
 
@@ -41,7 +41,7 @@ test('equal writes each take effect, unless they share an idempotency key and it
   await node.put('k', { code, user })
   const once = { idempotencyKey: 'once' }
   for (const options of [{}, {}, once, once, { ...once, idempotencyScope: 'other' }])
-    await node.put('k', { value: 1, user, ...options })
+    await node.put('k', { value: 1, user, ...options, update: true })
   assert.deepEqual((await node.get('k', { user })).value, seenAfter(5))
 })
 
@@ -53,7 +53,7 @@ test('a watch outlasts its first signature', async () => {
     await using changes = space.watch('k', { user })
     assert.deepEqual((await changes.next()).value?.value, seenAfter(1))
     await network.advance('6m')
-    await space.put('k', { value: 1, user })
+    await space.put('k', { value: 1, user, update: true })
     assert.deepEqual((await changes.next()).value?.value, seenAfter(2))
   }
 })
@@ -123,6 +123,6 @@ test('a real visiting node signs for the cluster that it has joined', async (t) 
   await node.put('k', { code, user })
   await using changes = node.watch('k', { user })
   assert.deepEqual((await changes.next()).value?.value, seenAfter(1))
-  await node.put('k', { value: 1, user })
+  await node.put('k', { value: 1, user, update: true })
   assert.deepEqual((await changes.next()).value?.value, seenAfter(2))
 })

@@ -100,7 +100,7 @@ test('siblings that last are reported with their cause, also after a restart, un
 
   const { context } = await west.get('plain')
   await west.put('plain', { value: 1, context })
-  await west.set('half', { add: 'c' })
+  await add(west, 'half')
   for (const key of ['bare', 'old', 'two'])
     await west.deploy(key, { code: objectWith(`${UNION}, fixed() {}`) })
   await network.advance('10s')
@@ -195,15 +195,15 @@ test('a timer without a quorum is reported after a minute, until it has run', as
 
 test('a timer of an object with too many siblings is reported, until they are resolved', async (t) => {
   const { network, west, east, apart } = await start(t)
-  const code = 'export default { ticks: 0, onTimer() { this.ticks++ } }'
+  const code = 'export default { ticks: 0, onTimer() { this.ticks++ }, onUpdate() {} }'
+  const { context } = await east.get('job')
   await apart(async () => {
-    for (let at = 0; at < 9; at++)
-      for (const node of [west, east]) await node.put('job', { value: { items: [`${node.id} ${at}`] } })
+    for (let at = 0; at < 16; at++) await east.put('job', { value: at, context })
     await west.put('job', { code })
   })
   await network.advance('12m')
   assert.deepEqual(await inspected(west, 'job'), ['siblings VALUE_BESIDE_CODE', 'timer SIBLINGS_FULL'])
-  await west.put('job', { code, context: (await west.get('job')).context })
+  await west.put('job', { value: null, update: true })
   await network.advance('6m')
   assert.deepEqual([await notices(west), await inspected(west, 'job')], [[], []])
 })
@@ -218,15 +218,16 @@ test('the versions of two owners are reported, until one of them is deleted', as
   await network.advance('1m')
   assert.deepEqual(await inspected(west, 'name'), ['siblings OWNERS_DIFFER'])
   assert.equal((await west.inspect('name')).versions.length, 2)
-  await east.delete('name', { ownedBy: second.publicKey })
+  await east.delete('name', { ownedBy: second.publicKey, ownerKey: second.privateKey })
   assert.deepEqual([await notices(west), await inspected(west, 'name')], [[], []])
 })
 
 test('every node of a private cluster tells of an object, and no stranger does', async (t) => {
   for (const open of [false, true]) {
     const { network, west, east } = await start(t, { nodes: 6, n: 2, r: 1, w: 1, open })
-    await west.put('plain', { value: 1 })
-    await east.put('plain', { value: 2 })
+    const { context } = await east.get('plain')
+    await west.put('plain', { value: 1, context })
+    await east.put('plain', { value: 2, context })
     await network.advance('2m')
     const homes = (await west.inspect('plain')).replicas
       .filter(({ role }) => role === 'home')

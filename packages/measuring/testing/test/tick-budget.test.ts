@@ -17,7 +17,7 @@ test('timers that have ended cost later ticks nothing', async () => {
     }`
     const key = `k${ended}`
     await node.put(key, { code })
-    await node.put(key, { value: 1 })
+    await node.put(key, { value: 1, update: true })
     await network.advance('6s')
     return (await node.inspect(key)).spent.bytes.spent
   }

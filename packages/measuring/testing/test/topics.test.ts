@@ -87,19 +87,19 @@ test('nobody can announce or withdraw another peer, or replay its announcement',
   const at = Number(entry.at) + 1
   const respelt = { ...entry, peer: String(entry.peer).toUpperCase() }
   for (const value of [{ ...entry, at }, { ...entry, at, body: '' }, respelt, null, 'text', { at }])
-    await assert.rejects(eve.put(ROOT, { value, pin }), { code: 'REFUSED' })
+    await assert.rejects(eve.put(ROOT, { value, pin, update: true }), { code: 'REFUSED' })
   assert.deepEqual(await found(ben), [ann.id])
 
   const code = (await eve.source(ROOT))[0]!.source
   await eve.put(`${ROOT}0`, { code, value: { entries: [entry] } })
   assert.deepEqual((await eve.get<{ entries: [] }>(`${ROOT}0`)).value?.entries, [])
-  await assert.rejects(eve.put(`${ROOT}0`, { value: entry, pin }), { code: 'REFUSED' })
+  await assert.rejects(eve.put(`${ROOT}0`, { value: entry, pin, update: true }), { code: 'REFUSED' })
 
   await ann.topics.withdraw('chat')
   await eve.topics.announce('chat')
   for (const wait of ['1s', '14m', '7m']) {
     await network.advance(wait)
-    assert.equal((await eve.put(ROOT, { value: entry, pin })).value, 'untimely')
+    assert.equal((await eve.put(ROOT, { value: entry, pin, update: true })).value, 'untimely')
     assert.deepEqual(await found(ben), [eve.id])
   }
 })
@@ -107,7 +107,7 @@ test('nobody can announce or withdraw another peer, or replay its announcement',
 test('whoever comes first cannot take a topic over', async (t) => {
   const { ann, ben, eve } = await start(t)
   const other = 'export default { onUpdate: () => null }'
-  for (const options of [{ code: other }, { value: 1 }])
+  for (const options of [{ code: other }, { value: 1 }, { value: 1, update: true }])
     await assert.rejects(eve.put(ROOT, options), { code: 'REFUSED' })
   await eve.topics.announce('chat')
   await ann.topics.announce('chat')
@@ -151,7 +151,7 @@ test('a peer that signs nonsense harms only itself', async (t) => {
     const [key, at] = [await keyOf(body), Math.floor(network.time)]
     const signature = Buffer.from(await key.sign(Buffer.from(`${ROOT} ${at} ${body}`))).toString('hex')
     const value = { peer: Buffer.from(key.publicKey.raw).toString('hex'), at, body, signature }
-    assert.equal((await eve.put(ROOT, { value, pin })).value, 'stored')
+    assert.equal((await eve.put(ROOT, { value, pin, update: true })).value, 'stored')
   }
   const [peer, ...others] = await (await peerAt(network, 0, { key: await keyOf(ann.id) })).find('chat')
   assert.deepEqual([others, peer?.estimatedRttMs], [[], undefined])

@@ -23,14 +23,14 @@ const releases = [first]
 for (const commit of LATER) releases.push(await open(commit))
 after(() => Promise.all(releases.map(({ network }) => network.close())))
 
-const REFUSED = { failed: 'VALUE_INVALID' }
+const INVALID = { failed: 'VALUE_INVALID' }
 
 /** Those releases dropped the private fields of instances. Such calls now fail, and change nothing. */
 const WITH_PRIVATE_FIELDS: Record<string, unknown[]> = {
-  'stores-instances': [REFUSED, REFUSED, REFUSED, REFUSED, { lines: [], links: { home: 'http://a/' } }],
-  'object-stores-instances': [REFUSED],
-  'uses-all-actions': [REFUSED, {}],
-  'many-instances': [REFUSED]
+  'stores-instances': [INVALID, INVALID, INVALID, INVALID, { lines: [], links: { home: 'http://a/' } }],
+  'object-stores-instances': [INVALID],
+  'uses-all-actions': [INVALID, {}],
+  'many-instances': [INVALID]
 }
 
 for (const name of Object.keys(PROGRAMS))
