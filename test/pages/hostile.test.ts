@@ -1,5 +1,5 @@
 // Attacks every example and every object of the manual that claims some protection. The attackers have a token with the right `write`, and
-// use the same node as the maker. One signs as another user, and one does not sign.
+// use another node than the maker, in a network without a secret. One signs as another user, and one does not sign.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -26,8 +26,11 @@ interface Target {
   readonly fill?: readonly [times: number, request: (attacker: Handle, at: number) => Promise<unknown>]
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
-  /** What a watcher sees if it started before the object existed, or once `after` has been put as well. */
-  readonly watcher?: { readonly payload?: Value; readonly after?: Value; readonly sees: Value }
+  /**
+   * A watcher who starts before the object exists, and looks once `after` has been put. Without `sees`, its
+   * get would change the object, and fails.
+   */
+  readonly watcher?: { readonly payload?: Value; readonly after?: Value; readonly sees?: Value }
 }
 
 /** No answer to an attacker may contain this. */
@@ -63,7 +66,7 @@ const TRACKER = {
     assert.notEqual((await maker.get({ name: 'ann' })).length, 0)
     await assert.rejects(maker.get({ name: node.id }), { code: 'HANDLER_THREW' })
   },
-  watcher: { payload: { name: 'eve' }, sees: [] }
+  watcher: { payload: { name: 'eve' } }
 } satisfies Omit<Target, 'source'>
 
 const TOPIC = {
@@ -89,7 +92,7 @@ const TARGETS: Record<string, Target> = {
       for (const attacker of attackers)
         assert.equal(await handle(attacker, maker.key).get({ log: true }), null)
     },
-    watcher: { sees: null }
+    watcher: {}
   },
   'job queue': {
     source: 'job-queue/job-queue.aso.ts',
@@ -99,16 +102,7 @@ const TARGETS: Record<string, Target> = {
       await maker.put({ add: { id: 'later', work: 'work' } })
       assert.ok((await maker.get()).jobs.some(({ id }: { id: string }) => id === 'later'))
     },
-    watcher: {
-      payload: { worker: 'eve' },
-      after: { add: { id: 'job', work: 'work' } },
-      sees: {
-        jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }],
-        open: 1,
-        done: 0,
-        waiting: 0
-      }
-    }
+    watcher: { payload: { worker: 'eve' }, after: { add: { id: 'job', work: 'work' } } }
   },
   leaderboard: {
     source: 'leaderboard/leaderboard.aso.js',
@@ -134,7 +128,7 @@ const TARGETS: Record<string, Target> = {
   'free lease': {
     source: 'lease/lease.aso.js',
     check: shows({ holder: null }),
-    watcher: { payload: { who: 'eve', forMs: 1_000 }, sees: { holder: null } }
+    watcher: { payload: { who: 'eve', forMs: 1_000 } }
   },
   'learning tracker': { source: 'tracker/learning-tracker.aso.js', ...TRACKER },
   'one-time value': {
@@ -143,7 +137,7 @@ const TARGETS: Record<string, Target> = {
     begin: async (maker) => assert.equal(await maker.get(), 'once'),
     puts: [{ value: 'once', limit: 2, reads: 0 }],
     check: shows(null),
-    watcher: { sees: null }
+    watcher: {}
   },
   password: {
     source: 'password/password.aso.js',
@@ -162,7 +156,7 @@ const TARGETS: Record<string, Target> = {
       assert.equal((await maker.get({ who: 'eve' })).allowed, false)
       assert.equal((await maker.get({ who: 'ann' })).allowed, true)
     },
-    watcher: { sees: { allowed: false } }
+    watcher: {}
   },
   'sealed bid': {
     source: 'time-release/time-release.aso.js',
@@ -220,20 +214,26 @@ const TARGETS: Record<string, Target> = {
 // Attacks that run out of budget or time would test nothing.
 const PATIENCE_MS = 60_000
 const tuning = { objectCpuMs: HOUR, ownerCpuMs: HOUR, requestTimeoutMs: PATIENCE_MS }
-const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning, secrets: ['of the cluster'] })
+const options = { n: 1, r: 1, w: 1, workers: 0, tuning }
+const node = await createNode(options)
+const visitor = await createNode({ ...options, visitor: true, bootstrap: node.addresses() })
 const folder = await mkdtemp(join(tmpdir(), 'halley-hostile-'))
 const tokens = join(folder, 'tokens')
 await writeFile(tokens, 'write ordinary')
-const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
+const listening = { host: '127.0.0.1', port: 0, tokens }
+const gateway = await startGateway(node, listening)
+const otherGateway = await startGateway(visitor, listening)
 const MAKER = await createUser()
-const connection = { nodes: gateway.url, token: 'ordinary', timeoutMs: PATIENCE_MS }
-const owner = createClient({ ...connection, user: MAKER })
-const attackers = [createClient({ ...connection, user: await createUser() }), createClient(connection)]
+const connection = { token: 'ordinary', timeoutMs: PATIENCE_MS }
+const owner = createClient({ ...connection, nodes: gateway.url, user: MAKER })
+const attackers = [
+  createClient({ ...connection, nodes: otherGateway.url, user: await createUser() }),
+  createClient({ ...connection, nodes: otherGateway.url })
+]
 
 after(async () => {
   for (const client of [owner, ...attackers]) client.close()
-  await gateway.stop()
-  await node.stop()
+  for (const running of [otherGateway, gateway, visitor, node]) await running.stop()
   await rm(folder, { recursive: true })
 })
 
@@ -243,7 +243,7 @@ type Handle = ReturnType<typeof handle>
 function handle(client: KeySpace, key: string) {
   return {
     key,
-    put: (value: Value) => client.put(key, { value }),
+    put: (value: Value) => client.put(key, { value, update: true }),
     // biome-ignore lint/suspicious/noExplicitAny: the checks look into answers of every form
     get: async (payload?: Value): Promise<any> =>
       (await client.get(key, payload === undefined ? {} : { payload })).value
@@ -284,9 +284,10 @@ function* attemptsOf(
   }
   yield () => eve.put(key, { value, context })
   yield () => eve.set(key, value)
-  yield () => eve.put(key, { value, ttl: '1h', n: 2, r: 1, w: 1 })
-  yield () => eve.put(key, { value: { ...value, replication: { n: 2, lifetime: '1h' } } })
-  for (const value of variantsOf(odds, puts)) yield () => eve.put(key, { value })
+  const update = (value: Value, how = {}) => eve.put(key, { value, update: true, ...how })
+  for (const how of [{ context }, { ttl: '1h' }, { n: 2, r: 1, w: 1 }]) yield () => update(value, how)
+  yield () => update({ ...value, replication: { n: 2, lifetime: '1h' } })
+  for (const value of variantsOf(odds, puts)) yield () => update(value)
   for (const payload of variantsOf(odds, gets)) yield () => eve.get(key, { payload })
 }
 
@@ -376,10 +377,11 @@ for (const [name, isOrdered] of RUNS)
         await own.put(key, { code: await codeOf(target), value })
         if (watcher.after !== undefined) {
           await states.next()
-          await own.put(key, { value: watcher.after })
+          await own.put(key, { value: watcher.after, update: true })
         }
         const { value: state } = await states.next()
-        assert.deepEqual([state?.error, state?.value], [undefined, watcher.sees])
+        const code = watcher.sees === undefined ? 'METHOD_WRITES' : undefined
+        assert.deepEqual([state?.error?.code, state?.value ?? null], [code, watcher.sees ?? null])
       })
   })
 
@@ -423,5 +425,5 @@ for (const [name, { calls, check }] of Object.entries(CLASSES))
 
 it('an object with an owner is not made without a user', async () => {
   const code = await codeOf(TARGETS['manual: an object with an owner']!)
-  await assert.rejects(attackers[1]!.put('of nobody', { code }), { code: 'REFUSED' })
+  await assert.rejects(attackers[1]!.put('of nobody', { code }), { code: 'VALUE_INVALID' })
 })

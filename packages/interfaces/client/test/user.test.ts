@@ -223,7 +223,7 @@ test('the object of the manual belongs to its maker', async (t) => {
   const maker = connected(t, { nodes: urls.slice(0, 1), user: await createUser() })
   const stranger = connected(t, { nodes: urls.slice(1), user: await createUser() })
   const nobody = connected(t, { nodes: urls })
-  await assert.rejects(nobody.put('page', { code }), { code: 'REFUSED' })
+  await assert.rejects(nobody.put('page', { code }), { code: 'VALUE_INVALID' })
   await maker.put('page', { code })
   await maker.set('page', { text: 'mine' }, { update: true })
   assert.deepEqual((await nobody.put('page', { code })).versions, [])
