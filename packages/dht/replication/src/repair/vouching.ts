@@ -27,7 +27,7 @@
 //   no home knows it, too few          The copy is sent, as if it were recent.
 //   some know it, others do not        A home without the record has either missed the write, and will get it from the other homes, or has
 //                                      already purged a tombstone. We cannot tell which, so it is sent nothing and asked again later. This
-//                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
+//                                      node merges the copy of a home that is ahead or has diverged, so that its own does not outlive a
 //                                      deletion that is being purged.
 //   two have superseded all of it,     The homes do not show their copies, so this node cannot merge them. It drops its copy instead,
 //   on an open network                 without waiting for the other homes.
@@ -163,7 +163,10 @@ export class Vouching {
           }
         })
       }
-      if (sendTo === 'knowing' && !includes(record, known)) this.#learnFrom(home, key, done, compare)
+      // A home that is merely ahead vouches at once. Merging its copy first would never end while a timer of the
+      // object ticks between any two sweeps.
+      const hasDiverged = !includes(record, known) && !includes(known, record)
+      if (sendTo === 'knowing' && hasDiverged) this.#learnFrom(home, key, done, compare)
       else compare()
     })
   }

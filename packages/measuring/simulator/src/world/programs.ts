@@ -241,6 +241,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   'fixed-diary': diaryHandlers(2),
   /** Counts its ticks for ever. */
   metronome: { onTimer: ({ state }) => ({ state: { ticks: number(state.ticks) + 1 } }) },
+  /** Ticks for ever, and changes nothing. */
+  sentry: { onTimer: () => ({}) },
+  /** Its first tick fails, and is retried for ever. */
+  broken: { onTimer: () => ({ fails: 'HANDLER_THREW' }) },
   /** Only dry runs bring this code. */
   rehearsed: {},
   /** Chooses all nodes near its key. */
@@ -302,7 +306,7 @@ const LEASE_MS = 1_200_000
 export const BEATS = 8
 const BEAT_MS = 3_000
 
-/** Programs that have a probability of their own, or that only measurements use. */
+/** Programs that have a probability of their own, or that only measurements and tests use. */
 const SPECIAL: ReadonlySet<Program> = new Set([
   'clock',
   'spreader',
@@ -311,6 +315,8 @@ const SPECIAL: ReadonlySet<Program> = new Set([
   'ledger',
   'lease',
   'metronome',
+  'sentry',
+  'broken',
   REHEARSED,
   DIARY,
   FIXED_DIARY,
