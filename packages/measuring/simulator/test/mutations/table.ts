@@ -269,7 +269,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'answers a read with a copy that is not durable',
-    caughtBy: 'a-merge-that-yields-late.txt',
+    caughtBy: 'a-new-home-with-a-slow-disk.txt',
     file: 'dht/replication/src/replica/replica.ts',
     find: 'else reader.onCopy(entry.durable)',
     replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
@@ -346,7 +346,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'begins with the same message ids at each start',
-    caughtBy: 'queued-behind-failing-calls.txt',
+    caughtBy: 'acknowledged-to-its-former-life.txt',
     file: 'dht/replication/src/rpc.ts',
     find: 'this.#next = init.boot + 1',
     replace: 'this.#next = 1'
@@ -438,7 +438,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'accepts a context that no replica knows',
-    caughtBy: 'forwarded-after-a-long-pause.txt',
+    caughtBy: 'a-context-from-across-a-partition.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return context !== undefined && !descends(record.context, context)',
     replace: 'return context !== undefined && descends({}, context) && !descends(record.context, context)'
