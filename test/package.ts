@@ -167,12 +167,12 @@ function checkManual(home: string): void {
 
 /** A node lints a larger program in a thread, whose code the library and the command each have to find. */
 function checkLintThread(home: string): void {
-  const code = `let n = 0; export default { onPut() { n++ } }${' '.repeat(5_000)}`
+  const code = `export default { onPut() { globalThis.n = 1 } }${' '.repeat(5_000)}`
   const program = `import { createNode } from '${manifest.name}'
     const node = await createNode({ n: 1, r: 1, w: 1 })
     console.log((await node.put('key', { code: process.argv[1] })).warnings)
     await node.stop()`
-  assert.match(run(home, 'node', '--input-type=module', '--eval', program, code), /changes n\b/)
+  assert.match(run(home, 'node', '--input-type=module', '--eval', program, code), /changes globalThis/)
   assert.ok(existsSync(join(home, INSTALLED, 'dist/program/lint-thread.mjs')))
 }
 

@@ -16,7 +16,7 @@ const OPTIONS = {
 /** A handler that awaits runs in a worker thread. */
 const AWAITS = `export default { async onGet() { return (await comet.lookup(comet.getASOKey())).length } }`
 /** Code of this size is linted in a thread. */
-const LARGE = `let n = 0; export default { onPut() { n++ } }${' '.repeat(5_000)}`
+const LARGE = `export default { onPut() { globalThis.n = 1 } }${' '.repeat(5_000)}`
 
 async function main(folder: string): Promise<void> {
   const home = await createNode({ ...OPTIONS, listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
@@ -31,7 +31,7 @@ async function main(folder: string): Promise<void> {
   const seen = {
     isFound: peers[0]?.id === visitor.id,
     awaited: (await visitor.get('awaits')).value,
-    isLinted: /changes n\b/.test(warnings?.[0]?.message ?? ''),
+    isLinted: /changes globalThis/.test(warnings?.[0]?.message ?? ''),
     booked: (await visitor.classes.call('seats', 'concert', 'booked', [])).value,
     folder: await outcomeOf(createNode({ data: join(folder, 'data') }).then((node) => node.stop())),
     compiler: await outcomeOf(readObject(join(folder, 'seats.ts')))
