@@ -188,13 +188,11 @@ test('a move does not count as saved while the copy that displaces it is being r
 })
 
 test('a stored whiteboard with a long log and no snapshot becomes small when it is opened', async (t) => {
-  // The timer leaves the state as such a log has it.
-  const givingUp = `onTimer(tick) {
-    if (tick.name === 'no such timer') super.onTimer(tick)
-    for (const log of Object.values(this) as any[]) {
-      Object.assign(log, { isDue: false, fresh: 0, compacted: log.head, snapshotBytes: log.bytes })
-      delete log.deleted
-    }
+  // The first version never compacts, and the upgrade leaves the state as such a log has it.
+  const givingUp = `onTimer(tick) { if (tick.name === 'no such timer') super.onTimer(tick) }`
+  const asStored = `onUpgrade(previous) {
+    const { deleted, ...log } = previous['#yjs']
+    return { '#yjs': { ...log, isDue: false, fresh: 0, compacted: log.head, snapshotBytes: log.bytes } }
   }`
   const { network, node, open, saved, holds } = await start(t, await codeOf(givingUp))
   const [ann, bob] = [open(), open()]
@@ -215,7 +213,9 @@ test('a stored whiteboard with a long log and no snapshot becomes small when it 
   await network.advance('3m')
   const before = contentOf(ann.doc)
   for (const one of [ann, bob]) one.disconnect()
-  await node.classes.deploy('board', { code })
+  await node.classes.deploy('board', { code: await codeOf(asStored) })
+  await network.advance('3m')
+  assert.ok((await node.ordered.rows('board/1', { limit: 1 })).bytes > 100_000)
   ann.connect()
   await holds(ann, 5_000)
   assert.deepEqual(contentOf(ann.doc), before)
