@@ -57,8 +57,6 @@ export function outcomeOf(
 
 /** The state after a finished handler. @throws ValueError, SizeError */
 export function stateOf({ frame, stateChanged }: Done, invocation: Asked, limits: Limits): Value {
-  const { type, incoming } = invocation.event
-  if (frame === undefined && type === 'update') return incoming ?? null
   if (frame === undefined || !stateChanged) return invocation.state ?? {}
   const reader = new ValueReader(splitMessages(frame).first, invocation.boxesKeys)
   return within(reader, 'the state', limits.stateBytes, formerSize, invocation)!

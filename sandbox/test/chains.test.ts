@@ -187,7 +187,7 @@ test('events decide as without waiting: update, put, delete, timer', async () =>
       event: update,
       state: { n: 1 }
     }),
-    ['accept', { n: 2, x: 'x' }, true]
+    ['keep', { n: 2, x: 'x' }, true]
   )
   assert.deepEqual(
     await finish({
@@ -199,7 +199,7 @@ test('events decide as without waiting: update, put, delete, timer', async () =>
   )
   assert.deepEqual(
     await finish({ code: object('a: 1, async onPut ()', wait), event: event('put'), state: { n: 1 } }),
-    ['accept', { a: 1, n: 1 }, true]
+    ['keep', { a: 1, n: 1 }, true]
   )
   assert.deepEqual(
     await finish({

@@ -36,7 +36,7 @@ test('load answers with the code’s own data and its handlers', async () => {
   const outcome = await ok({ code, event: event('load') })
   assert.deepEqual(outcome.state, { a: 1, b: [2n] })
   assert.deepEqual(outcome.handlers, ['onGet', 'onMerge', 'selectReplicas'])
-  assert.equal(outcome.decision, 'accept')
+  assert.equal(outcome.decision, 'keep')
   const overlaid = await ok({ code, event: event('load'), state: { a: 5, c: null } })
   assert.deepEqual(overlaid.state, { a: 5, b: [2n], c: null })
   assert.equal((await failure({ code, event: event('load'), state: [1] })).code, 'VALUE_INVALID')
@@ -52,12 +52,9 @@ test('upgrade makes the state of the code’s own data and the former state', as
     const outcome = await upgrade(body)
     return outcome.ok ? [outcome.decision, outcome.state] : outcome.error.code
   }
-  assert.deepEqual(await decided(''), ['accept', { a: 1 }])
-  assert.deepEqual(await decided('this.a = previous.b; this.by = caller.id'), [
-    'accept',
-    { a: 2, by: 'alice' }
-  ])
-  assert.deepEqual(await decided('return previous'), ['accept', { b: 2 }])
+  assert.deepEqual(await decided(''), ['keep', { a: 1 }])
+  assert.deepEqual(await decided('this.a = previous.b; this.by = caller.id'), ['keep', { a: 2, by: 'alice' }])
+  assert.deepEqual(await decided('return previous'), ['keep', { b: 2 }])
   assert.deepEqual((await decided('return null'))[0], 'refuse')
   assert.equal(await decided('return 5'), 'VALUE_INVALID')
 })
@@ -69,7 +66,7 @@ test('comet.answer is the reply of an event that has a client, unless its handle
   assert.equal(await answered('onUpdate ()', 'update', 'comet.answer(5); comet.answer(6)'), 6)
   assert.equal(await answered('onUpdate (incoming)', 'update', 'comet.answer(); return incoming'), null)
   assert.equal(await answered('onUpdate ()', 'update', 'comet.answer(5); return null'), undefined)
-  assert.equal(await answered('onDelete ()', 'delete', 'comet.answer(5)'), 5)
+  assert.equal(await answered('onDelete ()', 'delete', 'comet.answer(5); return true'), 5)
   assert.equal(await answered('onGet ()', 'get', 'comet.answer(5)'), 5)
   assert.equal(await answered('onGet ()', 'get', 'comet.answer(5); return 6'), 6)
   assert.equal(await answered('onTimer ()', 'timer', 'comet.answer(5)'), undefined)
@@ -80,16 +77,17 @@ test('comet.answer is the reply of an event that has a client, unless its handle
   assert.equal((await failure({ code: strange, event: event('put') })).code, 'VALUE_INVALID')
 })
 
-test('put: undefined or this accepts, null refuses, an object is the state', async () => {
+test('put: undefined or this keeps `this`, null refuses, an object is the state', async () => {
   const put = (body: string) =>
     sandbox.invoke({ code: object('a: 1, onPut (caller)', body), event: event('put') })
   const decided = async (body: string) => {
     const outcome = await put(body)
     return outcome.ok ? [outcome.decision, outcome.state] : outcome.error.code
   }
-  assert.deepEqual(await decided(''), ['accept', { a: 1 }])
-  assert.deepEqual(await decided('this.a = caller.id; return this'), ['accept', { a: 'alice' }])
-  assert.deepEqual(await decided('return { other: true }'), ['accept', { other: true }])
+  assert.deepEqual(await decided(''), ['keep', { a: 1 }])
+  assert.deepEqual(await decided('this.a = caller.id; return this'), ['keep', { a: 'alice' }])
+  assert.deepEqual(await decided('return { a: 2, other: true }'), ['keep', { a: 2, other: true }])
+  assert.equal(await decided('return { other: true }'), 'VALUE_INVALID')
   assert.deepEqual((await decided('this.a = 2; return null'))[0], 'refuse')
   assert.equal(await decided('return 5'), 'VALUE_INVALID')
   const without = await ok({ code: GREETING, event: event('put'), state: { more: 1 } })
@@ -108,28 +106,29 @@ test('update: the old object decides', async () => {
     })
     return outcome.ok ? [outcome.decision, outcome.state, outcome.stateChanged] : outcome.error.code
   }
-  assert.deepEqual(await update('return incoming'), ['accept', { value: 'new' }, true])
+  assert.deepEqual(await update('return incoming'), ['keep', { value: 'new' }, true])
   assert.deepEqual(await update('incoming.by = caller.id; return incoming'), [
-    'accept',
+    'keep',
     { value: 'new', by: 'alice' },
     true
   ])
   assert.deepEqual(await update('return this'), ['keep', { value: 'old' }, false])
   assert.deepEqual(await update('this.seen = 1'), ['keep', { value: 'old', seen: 1 }, true])
-  assert.deepEqual(await update('return { a: 1 }'), ['keep', { a: 1 }, true])
+  assert.deepEqual(await update('return { value: 1, a: 1 }'), ['keep', { value: 1, a: 1 }, true])
+  assert.equal(await update('return { a: 1 }'), 'VALUE_INVALID')
   assert.deepEqual(await update('this.value = 1; return null'), ['refuse', { value: 'old' }, false])
   assert.equal(await update('return "text"'), 'VALUE_INVALID')
   for (const incoming of [5, 'text', true, [1, { a: 2 }], 7n, Uint8Array.of(1)]) {
     const code = object('onUpdate (incoming)', 'return incoming')
-    const accepted = await ok({ code, event: event('update', { incoming }), state: { value: 'old' } })
-    assert.deepEqual([accepted.decision, accepted.state], ['accept', incoming])
+    const error = await failure({ code, event: event('update', { incoming }), state: { value: 'old' } })
+    assert.equal(error.code, 'VALUE_INVALID')
   }
   const without = await ok({
     code: GREETING,
     event: event('update', { incoming: 'passive' }),
     state: { value: 1 }
   })
-  assert.deepEqual([without.decision, without.state], ['accept', 'passive'])
+  assert.deepEqual([without.decision, without.state], ['refuse', { value: 1 }])
 })
 
 test('get without a handler answers with the state', async () => {
@@ -160,11 +159,12 @@ test('a rewritten but equal state is not a change, but another order of its keys
   assert.deepEqual([stateChanged, Object.keys(state!)], [true, ['b', 'a']])
 })
 
-test('delete: only false vetoes', async () => {
+test('delete: only true permits', async () => {
   for (const [body, decision] of [
     ['return false', 'refuse'],
-    ['', 'accept'],
-    ['return 0', 'accept']
+    ['', 'refuse'],
+    ['return 1', 'refuse'],
+    ['return true', 'keep']
   ] as const) {
     const outcome = await ok({ code: object('onDelete (caller)', body), event: event('delete') })
     assert.equal(outcome.decision, decision)
@@ -186,7 +186,7 @@ test('merge is pure', async () => {
     sandbox.invoke({ code: object('onMerge (siblings)', body), event: event('merge', { siblings }) })
   const merged = await merge('return { n: siblings.reduce((sum, { state }) => sum + state.n, 0) }')
   assert.ok(merged.ok)
-  assert.deepEqual([merged.decision, merged.state], ['accept', { n: 3 }])
+  assert.deepEqual([merged.decision, merged.state], ['keep', { n: 3 }])
   for (const body of [
     'Date.now()',
     'new Date()',

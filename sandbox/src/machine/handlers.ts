@@ -1,4 +1,4 @@
-// Which handler each event runs, and what the handler's result means. sandbox/README.md has this as a table.
+// Which handler each event runs, and what the handler's result means.
 import type { Running } from './chains.ts'
 import { type Interpreter, type Pointer, same } from './interpreter.ts'
 import { checkNewState } from './new-state.ts'

@@ -47,7 +47,7 @@ export const SANDBOX_ERRORS = {
   },
   HANDLER_THREW: {
     means:
-      'a handler threw an error that it did not catch, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
+      'a handler threw an error that it did not catch, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, in a deploy, `whose`: `new`',
     advice:
       'Correct the object. `halley try FILE` runs the handler without a network. `thrown` is set only for a code of at most 64 capitals, digits and underscores.'
   },

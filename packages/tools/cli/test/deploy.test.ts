@@ -37,7 +37,7 @@ test('deploy gives the warnings of try, and deploys all the same', async (t) => 
   const file = join(temporaryFolder(t), 'k.aso.js')
   await writeFile(
     file,
-    'let n = 0\nconst more = { onUpdat() {} }\nexport default { ...more, onPut() { n++ },\n onGet() { return this.codes.pop() } }'
+    'const more = { onUpdat() {} }\nexport default { ...more, onPut() { globalThis.n = 1 },\n onGet: () => this.codes }'
   )
   const { code, err } = await ask('deploy', 'k', file)
   assert.deepEqual([code, node.last?.op], [0, 'deploy'])
@@ -47,7 +47,7 @@ test('deploy gives the warnings of try, and deploys all the same', async (t) => 
     .map((line) => line.replace(`note: ${file}`, ''))
   assert.deepEqual(
     notes.map((note) => note.split(' ').slice(0, 4).join(' ')),
-    [': onUpdat is not', ':3:37: a handler changes', ':4:19: onGet changes the']
+    [': onUpdat is not', ':2:37: a handler changes', ':3:15: onGet is an']
   )
   const tried = await captured('try', file, '--event', 'put')
   for (const note of notes) assert.ok(tried.out.includes(note), note)
@@ -92,18 +92,21 @@ test('set takes JSON, or else text', async (t) => {
   assert.equal(node.asked.length, asked)
 })
 
-test('put says where the code was not taken, and where there are several versions', async (t) => {
+test('put says where nothing has changed, and where there are several versions', async (t) => {
   const { node, ask } = await served(t)
-  node.putting = async () => ({ ...WRITTEN, versions: [], code: 'ab', codeKept: true, value: [1] })
-  const kept = await ask('put', 'a b', '--code', GREETING)
-  assert.match(kept.out, /answer +\[1\]/)
-  assert.match(kept.out, /has kept its former code.*\n {2}halley deploy 'a b' \S+greeting\.aso\.js$/)
+  node.putting = async () => ({ ...WRITTEN, versions: [], code: 'ab' })
+  assert.match((await ask('put', 'k', '--code', GREETING)).out, /^k is unchanged, because it has this code/)
+  node.putting = async () => ({ ...WRITTEN, versions: [], code: 'ab', value: [1] })
+  const kept = await ask('put', 'k', '--value', '1', '--update')
+  assert.match(kept.out, /^k is unchanged, because its onUpdate kept it\n {2}answer +\[1\]/)
   node.putting = async () => ({ ...WRITTEN, concurrent: ['a:1', 'b:1'] })
   assert.match(
     (await ask('put', 'k', '--value', '1')).out,
     /2 concurrent versions.*\n {2}halley set k VALUE$/
   )
-  assert.match((await ask('put', 'k', '--code', GREETING)).out, /2 concurrent versions.*\n {2}halley get k$/)
+  node.putting = async () => ({ ...WRITTEN, code: 'ab', concurrent: ['a:1', 'b:1'] })
+  const updated = await ask('put', 'k', '--value', '1', '--update')
+  assert.match(updated.out, /2 concurrent versions.*\n {2}halley get k$/)
 })
 
 test('the advice for concurrent versions never removes code', async (t) => {
@@ -122,6 +125,6 @@ test('the advice for concurrent versions never removes code', async (t) => {
     return (await ask('get', 'k')).out
   }
   assert.match(await advice(plain, plain), /halley put k --value … --context ctx\.1$/)
-  assert.match(await advice(active, active), /halley deploy k FILE\n.*\n {2}halley put k --code FILE/)
-  assert.match(await advice(active, plain), /halley set k VALUE$/)
+  assert.match(await advice(active, active), /halley deploy k FILE\n.*\n {2}halley put k --value … --update$/)
+  assert.match(await advice(active, plain), /halley set k VALUE --update$/)
 })

@@ -63,7 +63,7 @@ test('a node', async (t) => {
   await t.test('finds the same pitfalls for the command, the library and the client', async (t) => {
     const printed = t.mock.method(console, 'warn', () => {}).mock
     const code =
-      'let seen = 0\nexport default { onGet: () => this.text, onPut() { seen++ }, onDelete: () => null }'
+      'export default { onGet: () => this.text, onPut() { globalThis.seen = 1 }, onTimer() { comet.getIP() } }'
     const file = join(temporaryFolder(t), 'pitfalls.aso.js')
     await writeFile(file, code)
     const { warnings } = JSON.parse((await ask('put', 'g', '--code', file, '--json')).out)
@@ -75,26 +75,18 @@ test('a node', async (t) => {
         assert.deepEqual((await store[write](`${write}-${at}`, { code })).warnings, warnings)
     const lines = printed.calls.map(({ arguments: [line] }) => line)
     assert.equal(
-      lines.filter((line) => line.includes('changes seen')).length,
+      lines.filter((line) => line.includes('changes globalThis')).length,
       2,
       'by the library and by the client'
     )
   })
 
-  await t.test('warns of what a write does to its object, however it is made', async (t) => {
-    const printed = t.mock.method(console, 'warn', () => {}).mock
-    const code = 'export default { n: 0, onUpgrade() {}, onGet({ watching }) { if (!watching) this.n++ } }'
+  await t.test('warns of siblings only where an object can have them', async () => {
     const file = join(temporaryFolder(t), 'fix.aso.js')
-    await writeFile(file, code)
-    await node.set('box', { letters: ['hello'] })
-    const { warnings } = await node.deploy('box', { code, dryRun: true })
-    const client = createClient({ nodes: [gateway.url], timeoutMs: 60_000 })
-    t.after(() => client.close())
-    assert.deepEqual((await client.deploy('box', { code, dryRun: true })).warnings, warnings)
-    assert.equal(printed.calls.filter(({ arguments: [line] }) => line.includes('"letters"')).length, 2)
-    const { out, err } = await ask('deploy', 'box', file, '--dry-run', '--json')
-    assert.deepEqual([JSON.parse(out).warnings, err], [warnings, ''])
-    assert.match((await ask('deploy', 'box', file)).err, /drops the state in "letters".*\n.*SIBLINGS_FULL/)
+    await writeFile(file, 'export default { n: 0, onGet() { this.n++ } }')
+    assert.match((await ask('deploy', 'box', file)).err, /onGet counts.*SIBLINGS_FULL/)
+    const { out, err } = await ask('deploy', 'tried', file, '--dry-run', '--json')
+    assert.deepEqual([JSON.parse(out).warnings.length, err], [1, ''])
     assert.match((await ask('put', 'counter', '--code', file)).err, /fix\.aso\.js:1:\d+: onGet counts/)
     assert.equal((await ask('put', 'counter', '--code', file, '--ordered')).err, '')
   })

@@ -43,10 +43,10 @@ const EVENTS = `export default {
 }`
 
 const OUTCOMES: readonly (readonly [args: string[], decision: string, state: object])[] = [
-  [['--event', 'put', '--payload', '"me"'], 'accept', { n: 1, by: 'me' }],
+  [['--event', 'put', '--payload', '"me"'], 'keep', { n: 1, by: 'me' }],
   [['--event', 'update', '--incoming', '{"n": 7}'], 'keep', { n: 8 }],
   [['--event', 'timer'], 'keep', { n: 5 }],
-  [['--event', 'merge', '--siblings', '[{"n": 2}, {"n": 3}]'], 'accept', { n: 8 }],
+  [['--event', 'merge', '--siblings', '[{"n": 2}, {"n": 3}]'], 'keep', { n: 8 }],
   [['--event', 'delete'], 'refuse', { n: 1 }]
 ]
 
@@ -274,5 +274,5 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   const siblings = '[{"count": 11, "tags": []}, {"count": 13, "tags": ["a", "b"]}]'
   const merged = JSON.parse((await tried('--event', 'merge', '--siblings', siblings, '--json')).out)
   assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
-  assert.match((await tried('--event', 'merge', '--siblings', siblings)).out, /accept: .*the merge/)
+  assert.match((await tried('--event', 'merge', '--siblings', siblings)).out, /keep: the event takes effect/)
 })

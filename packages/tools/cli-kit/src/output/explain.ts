@@ -19,11 +19,7 @@ function describe(error: unknown): ErrorDescription {
   const { code, details } = error as { code?: unknown; details?: object }
   const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ')
   if (typeof code !== 'string') return { code: 'INTERNAL', message: `unexpected: ${message}` }
-  const { whose, owner } = (details ?? {}) as { whose?: unknown; owner?: unknown }
-  const isStoredCodeAtFault = whose === 'stored' && owner === undefined
-  const advice = isStoredCodeAtFault
-    ? 'to replace that code and keep the state: halley deploy KEY FILE'
-    : ADVICE.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.advice
+  const advice = ADVICE.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.advice
   return { ...details, code, message, ...(advice === undefined ? {} : { advice }) }
 }
 

@@ -1,7 +1,7 @@
 // The commands that write one object:
 //
-//   halley put KEY         stores a value, the code of an object, or both. It supersedes only the versions that its context names
-//   halley set KEY VALUE   stores a value, replacing whatever the key held before. It needs no context
+//   halley put KEY         stores a value, creates an object with code, or updates one
+//   halley set KEY VALUE   stores a value that is typed as text or JSON, replacing any previous one
 //   halley delete KEY      deletes an object, if its onDelete handler permits that, or else for its creator
 
 import {

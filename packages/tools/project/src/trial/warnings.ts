@@ -26,7 +26,7 @@ export async function warnAbout(
 }
 
 /**
- * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They depend on the stored object, and on how it is stored.
+ * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They depend on how the object is stored.
  * @param answered the `warnings` of the answer
  */
 export function withNodeWarnings(
