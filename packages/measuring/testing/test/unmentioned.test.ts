@@ -55,20 +55,22 @@ test('a deploy gives and takes the periodic tick by the text of the new code', a
   assert.deepEqual(await timersWith(''), ['own'])
 })
 
-test('a put changes only the numbers of the quorum that it names', async () => {
-  await using network = await createTestNetwork({ nodes: 6 })
-  const node = network.nodes[0] as TestNode
-  for (const [named, expected] of [
-    [{ n: 5, r: 3, w: 4 }, [5, 3, 4]],
-    [{ w: 3 }, [5, 3, 3]],
-    [{ n: 2 }, [2, 2, 2]],
-    [{ w: 3 }, [3, 2, 3]]
-  ] as const) {
-    await node.put('k', { value: 1, ...named })
-    const { n, r, w } = (await node.inspect('k')).quorum
-    assert.deepEqual([n, r, w], expected)
-  }
-})
+for (const isSigned of [false, true])
+  test(`a ${isSigned ? 'signed ' : ''}put changes only the numbers of the quorum that it names`, async () => {
+    await using network = await createTestNetwork({ nodes: 6 })
+    const signing = isSigned ? { user: await createUser() } : {}
+    const node = network.nodes[0] as TestNode
+    for (const [named, expected] of [
+      [{ n: 5, r: 3, w: 4 }, [5, 3, 4]],
+      [{ w: 3 }, [5, 3, 3]],
+      [{ n: 2 }, [2, 2, 2]],
+      [{ w: 3 }, [3, 2, 3]]
+    ] as const) {
+      await node.put('k', { value: 1, ...named, ...signing })
+      const { n, r, w } = (await node.inspect('k')).quorum
+      assert.deepEqual([n, r, w], expected)
+    }
+  })
 
 test('share changes the settings that it names, and null clears one', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
