@@ -693,7 +693,7 @@ function pinOf(pin: string | undefined): { pin?: string } {
   return pin === undefined ? {} : { pin: parsePin(pin) }
 }
 
-/** A proof says which numbers are unnamed, and a node of 0.9.0 refuses a signed request with a field that it does not know. */
+/** A proof says which numbers are unnamed, and a node of the previous release refuses a signed request with a field that it does not know. */
 function withoutUnnamed(request: ClientRequest): ClientRequest {
   if (request.op !== 'put' || request.unnamed === undefined) return request
   const { unnamed: _, ...others } = request

@@ -36,7 +36,7 @@ export function mergeFindings(calls: Calls, merges: boolean): MergeFinding[] {
   const ofMerge = calls.madeBy(['onMerge'])
   const findings = ofMerge.flatMap((call) => impurity(call, calls) ?? [])
   if (ofMerge.some(({ path }) => path === 'comet.setTimer')) return findings
-  // onPut clears a timer only to do without the default one, on all sides alike.
+  // onPut runs before there are two sides.
   const later = methods.filter((name) => name !== 'onPut')
   const clearing = calls.madeBy(later).find(({ path }) => path === 'comet.clearTimer')
   return clearing === undefined ? findings : [...findings, { message: TIMER_NOT_SET, at: clearing.at }]

@@ -35,7 +35,7 @@ export interface ClassRecord
   readonly heldUntil?: number
   /** The node that first deployed a class without an owner. A stored record may lack both (../old-data/creators.ts). */
   readonly creator?: string
-  /** Without this, nodes of 0.9.0 neither check the owner of a class that they store, nor send its proof. */
+  /** Without this, nodes of the previous release neither check the owner of a class that they store, nor send its proof. */
   readonly isGuarded?: true
   /** The nodes through which the creator imports instances, and until when, in milliseconds since 1970. */
   readonly importers?: Readonly<Record<string, number>>

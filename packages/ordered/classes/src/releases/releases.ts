@@ -25,7 +25,7 @@ import { absentPieces, readPiece, storePiece, sweepPieces } from './pieces.ts'
 /** The code of one class in a release. */
 type Code = Release['classes'][number]
 
-/** Without `isGuarded`, nodes of 0.9.0 neither check the owner of the list that they store, nor send its proof. */
+/** Without `isGuarded`, nodes of the previous release neither check the owner of the list that they store, nor send its proof. */
 type Stored = Release & { readonly isGuarded?: true }
 
 const WHAT = 'the list of releases'
