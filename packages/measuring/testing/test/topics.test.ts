@@ -218,7 +218,7 @@ test('a peer below the root is still found when the crowd above it is long gone'
   }
 })
 
-test('a new topic takes one request, and as many round trips as a plain put', async (t) => {
+test('a new topic takes one request, and as many round trips as a put with a context', async (t) => {
   const { network } = await start(t, { latencyMs: 100 })
   const visitor = await network.join({ visitor: true })
   const roundTrips = async (request: () => Promise<unknown>) => {
@@ -227,7 +227,10 @@ test('a new topic takes one request, and as many round trips as a plain put', as
     return Math.round((network.now - begun) / 200)
   }
   await visitor.put('first', { value: 1 })
-  assert.equal(await roundTrips(() => visitor.put('second', { value: 1 })), 3)
+  const { context } = await visitor.get('second')
+  assert.equal(await roundTrips(() => visitor.put('second', { value: 1, context })), 3)
+  // A put without a context replaces what it has not seen, so its coordinator asks for permission first.
+  assert.equal(await roundTrips(() => visitor.put('third', { value: 1 })), 4)
   assert.equal(await roundTrips(() => visitor.topics.announce('chat')), 3)
   assert.equal(await roundTrips(() => visitor.topics.withdraw('chat')), 3)
 })
