@@ -205,16 +205,16 @@ it('two homes that return together catch up at once, although each has to ask th
 it('the ticks of a node that is cut off keep no deleted object, and lose none that it has acknowledged alone', () => {
   const options = { quorum: { n: 3, r: 1, w: 1 }, graceMs: GRACE_MS, timerEveryMs: 10_000 }
   const simulation = createSimulation({ nodes: 3, options, story: false })
-  const create = (key: string): void =>
+  const create = (node: string, key: string): void =>
     assert.ok(
-      simulation.answer(simulation.put('n0', { key, code: JSON.stringify({ program: 'metronome' }) })).ok
+      simulation.answer(simulation.put(node, { key, code: JSON.stringify({ program: 'metronome' }) })).ok
     )
   simulation.advance(GRACE_MS)
-  for (const key of ['deleted', 'kept']) create(key)
+  for (const key of ['deleted', 'kept']) create('n1', key)
   simulation.advance(30_000)
   simulation.partition(['n0'])
   simulation.advance(20_000)
-  create('alone')
+  create('n0', 'alone')
   assert.ok(simulation.answer(simulation.delete('n1', { key: 'deleted' })).ok)
   simulation.advance(3 * GRACE_MS)
   assert.deepEqual(versions(simulation, 'deleted'), [1, 0, 0], 'the tombstones are purged')
