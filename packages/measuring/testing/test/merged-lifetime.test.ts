@@ -156,15 +156,16 @@ test('a longer lifetime that one side has chosen holds even if onMerge keeps the
 describe('the ttl of a put', () => {
   const code = `export default {
     items: [],
-    onUpdate(incoming) { if (incoming.add) this.items.push(incoming.add); else return incoming },
+    onUpdate({ add }) { this.items.push(add) },
     onGet() { return this.items },
     ${LATEST}
   }`
 
   test('holds for the merged object, although the state asks for nothing', async () => {
-    await using k = await twoSides(code)
+    await using k = await twoSides(undefined)
+    await k.left.put('k', { code, ttl: '5m' })
     await k.split()
-    await k.left.put('k', { code, value: { items: ['tea'] }, ttl: '5m' })
+    await send(k.left, { add: 'tea' })
     await k.network.advance('5s')
     await send(k.right, { add: 'cake' })
     await k.heal()
@@ -173,9 +174,8 @@ describe('the ttl of a put', () => {
     assert.deepEqual(await k.answers(), [])
   })
 
-  test('counts as a change even if the object ends when it did', async () => {
+  test('does not end an object that was created without one at the same time', async () => {
     await using k = await twoSides(undefined)
-    await k.left.put('k', { code })
     await k.split()
     await k.left.put('k', { code, ttl: '5m' })
     await k.right.put('k', { code, value: { items: ['cake'] } })

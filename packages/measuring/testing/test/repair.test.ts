@@ -104,6 +104,8 @@ test('large siblings take an onMerge, also if onUpgrade enlarges them', async ()
   await deploy(BROKEN + grow(45_000))
   await assert.rejects(all.add(all.west), { code: 'SIBLINGS_FULL' })
   await deploy(`${MERGE} ${grow(95_000)} /* ${'x'.repeat(63_000)} */`)
+  // Three upgrades of 16 large siblings have used the object's CPU for this minute.
+  await all.network.advance('1m')
   await all.works()
 })
 

@@ -54,7 +54,7 @@ test("two creations share the put's value, and add up what onPut has counted", a
   assert.deepEqual(await sides.answers(), [{ ...state(102, 1, 2), note: 'set' }])
 })
 
-test('a put that replaces the object removes only what it has seen', async () => {
+test('an update that replaces the state removes only what it has seen', async () => {
   const code = objectWith(FIELDS, [TAG]).replace(
     'onUpdate({ action, n }) {',
     'onUpdate(put) { const { action, n } = put; if (!action) return put;'
@@ -62,7 +62,7 @@ test('a put that replaces the object removes only what it has seen', async () =>
   await using sides = await twoSides(code)
   await act(sides.right, TAG, 1)
   await sides.split()
-  await sides.left.put('k', { code, value: { count: 7 } })
+  await sides.left.put('k', { value: state(7), update: true })
   await act(sides.right, TAG, 2)
   await sides.heal()
   assert.deepEqual(await sides.answers(), [state(7, 2)])
@@ -410,7 +410,7 @@ test('in an ordered object, adding an element again writes nothing', async () =>
   const { ordered } = sides.left
   await ordered.put('k', { code: CODE, value: { tags: [1] } })
   const { context } = await ordered.get('k')
-  await ordered.put('k', { value: { action: TAG, n: 1 } })
+  await ordered.put('k', { value: { action: TAG, n: 1 }, update: true })
   const after = await ordered.get('k')
   assert.deepEqual([after.value, after.context], [state(0, 1), context])
 })

@@ -14,7 +14,12 @@ import {
 /** `tag` is the operation's name, with a prime if it is the second of its kind. */
 type Send = (subject: Subject, tag: string) => Promise<unknown>
 
-export type Operation = { readonly name: string; readonly isDeploy?: true } & (
+export type Operation = {
+  readonly name: string
+  readonly isDeploy?: true
+  /** Only the near side has the node that created the object, and the majority that the deploy of a class needs. */
+  readonly isNearOnly?: true
+} & (
   | { readonly kind: 'write' | 'delete'; readonly send: Send }
   /** A timer falls due on both sides. Its tick changes the object on one side or on both, and may set a timer for `next`. */
   | { readonly kind: 'tick'; readonly isOnBothSides: boolean; readonly next?: number }
@@ -81,12 +86,13 @@ const OF_OWNERS: readonly Operation[] = [
 ]
 
 const OF_CLASSES: readonly Operation[] = [
-  { name: 'deploy', kind: 'class deploy', release: 2, isDeploy: true },
-  { name: 'reshape', kind: 'class deploy', release: 3, isDeploy: true }
+  { name: 'deploy', kind: 'class deploy', release: 2, isDeploy: true, isNearOnly: true },
+  { name: 'reshape', kind: 'class deploy', release: 3, isDeploy: true, isNearOnly: true }
 ]
 
-export function operationsOf({ isClass, hasOwner, hasJobs }: Variant): readonly Operation[] {
+export function operationsOf({ isClass, hasOwner, hasJobs, isOpen }: Variant): readonly Operation[] {
   const common = hasJobs ? OF_JOBS : OF_ALL
   if (isClass) return [...common, ...OF_CLASSES]
-  return [...common, ...OF_OBJECTS, ...(hasOwner ? OF_OWNERS : [])]
+  if (hasOwner) return [...common, ...OF_OBJECTS, ...OF_OWNERS]
+  return [...common, ...OF_OBJECTS.map((one): Operation => (isOpen ? { ...one, isNearOnly: true } : one))]
 }

@@ -64,7 +64,7 @@ export async function play(
 ): Promise<Played[]> {
   await using network = await createTestNetwork({
     ...sizeOf(variant, setting),
-    open: variant.isOpen,
+    ...(variant.isOpen ? { open: true } : { secrets: ['ours'] }),
     time: START,
     story: false
   })

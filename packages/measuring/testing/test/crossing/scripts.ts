@@ -13,9 +13,9 @@ export function groupsOf(operations: readonly Operation[], prng: Prng): Steps[] 
   const triples = Array.from({ length: TRIPLES }, () =>
     Array.from({ length: 3 }, () => prng.pick(operations))
   )
-  // The deploys of a class are ordered, so two of them never cross.
+  // Two operations that only the near side can make never cross.
   const groups = [...pairs, ...triples].filter(
-    (group) => group.filter(({ kind }) => kind === 'class deploy').length < 2
+    (group) => group.filter(({ isNearOnly }) => isNearOnly).length < 2
   )
   return groups.map((group) =>
     group.map((operation, at) => {
@@ -47,8 +47,7 @@ export function ordersOf(steps: Steps): Steps[] {
 
 function assignmentsOf([first, ...rest]: Steps): Steps[] {
   if (first === undefined) return [[]]
-  // Only the near side has the majority that the deploy of a class needs.
-  const sides = first.operation.kind === 'class deploy' ? (['near'] as const) : SIDES
+  const sides = first.operation.isNearOnly ? (['near'] as const) : SIDES
   return sides.flatMap((side) => assignmentsOf(rest).map((others) => [{ ...first, side }, ...others]))
 }
 

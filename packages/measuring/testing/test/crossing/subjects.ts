@@ -126,14 +126,15 @@ function methodsOf({ hasMerge, hasJobs, hasCrdt }: Variant, release: Release): s
   ]
 }
 
-/** The onUpdate accepts other code, so that any node may deploy to an object without an owner. */
+/** The onDelete lets either side delete the object, whoever owns it by then. */
 export function objectCode(variant: Variant, release: Release): string {
   return `export default {
     ${fieldsOf(variant, release)
       .map(([name, value]) => `${name}: ${value},`)
       .join('\n')}
     onPut() { this.change(this.first); delete this.first },
-    onUpdate(incoming) { if (incoming.alarms) return incoming; this.change(incoming) },
+    onUpdate(incoming) { this.change(incoming) },
+    onDelete() { return true },
     onGet({ payload }) { if (payload) this.change(payload); return this.answer() },
     ${methodsOf(variant, release).join(',\n')}
   }`
@@ -154,6 +155,7 @@ export async function deployClass(
       .map(([name, value]) => `${name} = ${value}`)
       .join('\n')}
     onUpdate(incoming) { this.change(incoming) }
+    onDelete() { return true }
     ${methodsOf(variant, release).join('\n')}
   }`
   const code = compiled.get(text) ?? (await classCode(text))
