@@ -199,6 +199,7 @@ describe('Comet, ASO Extension API: onGet(caller), with the argument of a parame
   it('of several versions that change themselves only one is rewritten: the event took effect once', async () => {
     const key = await siblings((name) => `name: '${name}', n: 0, onGet () { return ++this.n }`)
     await here.get(key)
+    await network.advance('1s')
     const [states] = statesOf(network, key) as { n: number }[][]
     assert.deepEqual(states?.map(({ n }) => n).sort(), [0, 1])
   })

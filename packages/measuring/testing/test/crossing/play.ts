@@ -64,7 +64,8 @@ export async function play(
 ): Promise<Played[]> {
   await using network = await createTestNetwork({
     ...sizeOf(variant, setting),
-    ...(variant.isOpen ? { open: true } : { secrets: ['ours'] }),
+    // An open network shows the names of timers only to the creator and to operators.
+    ...(variant.isOpen ? { open: true, allowExport: ['*'] } : { secrets: ['ours'] }),
     time: START,
     story: false
   })
