@@ -57,11 +57,13 @@ describe('Comet, Local Restriction, runtime library: mathematics, texts and tabl
   })
 
   it('nothing is kept from one event to the next but this and local', async () => {
-    const key = 'a module with a variable'
-    await here.put(key, {
-      code: 'let n = 0; export default { onGet () { globalThis.m = (globalThis.m ?? 0) + 1; Array.prototype.k = (Array.prototype.k ?? 0) + 1; return [++n, globalThis.m, [].k] } }'
-    })
-    for (let round = 0; round < 3; round++) assert.deepEqual((await here.get(key)).value, [1, 1, 1])
+    const key = await deploy(
+      here,
+      'onGet () { globalThis.m = (globalThis.m ?? 0) + 1; Array.prototype.k = (Array.prototype.k ?? 0) + 1; return [globalThis.m, [].k] }'
+    )
+    for (let round = 0; round < 3; round++) assert.deepEqual((await here.get(key)).value, [1, 1])
+    await here.put('counting', { code: 'let n = 0; export default { onGet: () => ++n }' })
+    await assert.rejects(here.get('counting'), { code: 'VALUE_INVALID', message: /changed `n`/ })
   })
 })
 

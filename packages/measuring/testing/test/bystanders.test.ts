@@ -175,25 +175,23 @@ test('an outranked rival gives a merge only its state, and is marked', async () 
 })
 
 test('refused puts use up the budget of their sender, not that of the object', async () => {
-  await using network = await createTestNetwork({ nodes: 3, open: true })
+  await using network = await createTestNetwork({ nodes: 3, open: true, story: false })
   const [first, second] = network.nodes as [TestNode, TestNode]
   const code = `export default {
     text: '',
-    onUpdate(text, { user }) { if (user === 'ann') this.text = text; else return null }
+    onUpdate(text, { user }) {
+      for (let work = 0; work < 9000; work++);
+      if (user === 'ann') this.text = text; else return null
+    }
   }`
   await first.put('note', { code })
-  const large = `export default {} //${'x'.repeat(1_000_000)}`
-  const send = () =>
-    second
-      .as('ben')
-      .put('note', { code: large })
-      .catch((error) => error)
-  let failure = await send()
+  const send = (user: string) => second.as(user).put('note', { value: user, update: true })
+  const refused = () => send('ben').catch((error) => error)
+  let failure = await refused()
   // Each home has a budget, and takes over from the one before.
-  for (let left = 20; left > 0 && failure.code === 'REFUSED'; left--)
-    failure = await network.advance('2s').then(send)
+  for (let left = 5_000; left > 0 && failure.code === 'REFUSED'; left--) failure = await refused()
   assert.deepEqual([failure.code, failure.details.payer], ['BUDGET_EXCEEDED', 'sender'])
-  await second.as('ann').put('note', { value: 'new', update: true })
+  await send('ann')
 })
 
 test('what one client of a node wastes does not lock out the others', async () => {
