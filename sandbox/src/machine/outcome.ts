@@ -47,7 +47,7 @@ export const SANDBOX_ERRORS = {
   },
   HANDLER_THREW: {
     means:
-      'a handler threw an error that it did not catch, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, in a deploy, `whose`: `new`',
+      'a handler threw an error other than a `Refusal`, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and `whose: "new"` if it was the new code of a deploy',
     advice:
       'Correct the object. `halley try FILE` runs the handler without a network. `thrown` is set only for a code of at most 64 capitals, digits and underscores.'
   },
@@ -57,7 +57,8 @@ export const SANDBOX_ERRORS = {
     advice: 'Correct the object. `halley try FILE` shows the same error.'
   },
   VALUE_INVALID: {
-    means: 'a handler left or returned something that cannot be stored',
+    means:
+      'a handler left or returned something that cannot be stored, changed a static field or a module’s variable, or dropped a field without `delete`',
     advice:
       'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message names the place.'
   },

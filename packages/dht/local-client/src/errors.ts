@@ -58,9 +58,8 @@ export const LIBRARY_ERRORS = {
   },
   NOT_OWNER: {
     means:
-      'a class, a [single object](../build/objects/guarding.md#an-owner) or the list of releases has an [owner](../build/deploying.md#owners), and the command lacks that key or a valid proof of it; details: owner',
-    advice:
-      'Name the key with `--owner-key`, and for a single object add `--owned`. Or deploy under another name.'
+      'only the [creator](../operate/trust.md#the-creator) of a class, an instance, the list of releases or a single object with an owner may do this, and the request lacks its key or comes from another node; details: owner (the key), or creator (the node)',
+    advice: 'Name the key with `--owner-key`, or use the creator’s node. Or deploy under another name.'
   },
   RELEASE_UNKNOWN: {
     means: 'there is no earlier release, or the cluster has lost a file of a page',
@@ -72,7 +71,7 @@ export const LIBRARY_ERRORS = {
   },
   ARGUMENTS_INVALID: {
     means: 'the arguments do not fit the parameters of the method, which did not run',
-    advice: 'The message names the argument.'
+    advice: 'The message names the argument. An object may have only the properties of its declared type.'
   },
   METHOD_THREW: {
     means: 'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',

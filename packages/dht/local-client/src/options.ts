@@ -81,7 +81,7 @@ export interface InspectOptions {
 export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   /** The request is the owner's. Otherwise the key is ignored with a warning, because it may be meant for classes. Default: false, unless `handTo` or `adopt` is given. */
   readonly owned?: boolean
-  /** With the owner's key: the public key that alone may deploy from now on, or `nobody`. Default: the owner keeps that right. */
+  /** With the owner's key: the public key that is the owner from now on, or `nobody`. Default: the owner stays. */
   readonly handTo?: string
   /** JavaScript: a module whose default export is the object, with its state and handlers. */
   readonly code?: string
@@ -103,7 +103,7 @@ export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   readonly pin?: string
   /** As for a get: the put fails if the object has another owner, or does not exist. */
   readonly ownedBy?: string
-  /** The value is for an existing object. Only so does it reach an `onUpdate`. If there is no object, the error is NOT_FOUND. */
+  /** The value is for an existing object, or else the error is NOT_FOUND. An `onUpdate` needs this. */
   readonly update?: boolean
   /** Only create a new object: the same as `ifNoneMatch: '*'`. */
   readonly ifAbsent?: boolean
@@ -273,7 +273,7 @@ export interface WriteResult extends Answer {
   readonly value?: Value
   /** For a put: SHA-256 of the code that the object has now. Absent if it has none. */
   readonly code?: string
-  /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
+  /** For a put with `ttl`: that has not set the lifetime, because the object existed or chooses its own. */
   readonly ttlIgnored?: true
   /** For a put with code: its [likely mistakes](../build/objects.md#warnings), which are also printed once. */
   readonly warnings?: readonly {

@@ -11,7 +11,7 @@ export const MODEL_ERRORS = {
     means:
       'the value has something that cannot be stored, or its JSON would be read differently than it is written',
     advice:
-      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message says what is wrong, and where. If `onPut`, `onUpgrade` or `onUpdate` of a class returns an object, the class must use at least one of its properties, or a put must have sent one.'
+      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message says what is wrong, and where.'
   },
   QUORUM_INVALID: {
     means: 'N, R or W is out of bounds, or R or W is larger than N',

@@ -223,8 +223,9 @@ export const FAILURES = {
   // the object
   REFUSED: {
     means:
-      'a handler of the object refused the request, or the object does not show its source; details: handler, and for a deploy the owner who is not asked',
-    advice: 'Ask the author of the object what it accepts. `halley logs KEY` shows what its handlers logged.'
+      'a handler refused the request, or only the [creator](../operate/trust.md#the-creator) may make it, or the object does not show its source. A put is also refused if it brings code to a key that is taken, or a value without `update` to an object with code; details: handler, or owner (the creator’s node)',
+    advice:
+      'The message says what to do instead. If a handler has refused, `halley logs KEY` shows what it logged.'
   },
   NOT_FOUND: {
     means: 'there is no object under the key; for `source`, none with code',
@@ -251,7 +252,7 @@ export const FAILURES = {
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that response. If the versions have code, deploy it with [`crdt` fields](../build/objects/crdt.md) or an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
+      'Get the object, and put one value with the context of that response. If the versions have code, send an update that leaves the same state in each, or deploy it with [`crdt` fields](../build/objects/crdt.md) or an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
   },
   RECORD_FULL: {
     means:
@@ -321,8 +322,10 @@ export const FAILURES = {
       'Try again, or ask another node. The log of the node has the cause. The node asks the provider at most every two seconds. Meanwhile it warns, and keeps the keys that it has.'
   },
   SIGN_IN_UNSUPPORTED: {
-    means: 'the node has no identity provider; nothing was done',
-    advice: 'Start the node with [`--jwt-keys`](../build/client.md#signing-in).'
+    means:
+      'the node has no identity provider, or the network is open and so takes no logins; nothing was done',
+    advice:
+      'Start the node with [`--jwt-keys`](../build/client.md#signing-in) and a secret. On an open network, [sign with a key pair](../build/client.md#users).'
   },
   CALLER_UNPROVEN: {
     means: 'a node passed on a request in the name of another node, or of an object that it does not run',

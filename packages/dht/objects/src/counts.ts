@@ -43,7 +43,7 @@ export const OBJECTS_COUNTS = {
   selectionsFailed: 'runs of selectReplicas that failed, or named a node that is not among its neighbors',
   ticks: 'ticks of timers that ran here',
   ticksFailed:
-    'ticks of timers whose onTimer failed. A class repeats them at least every five minutes, and `halley class status` names the instances'
+    'ticks of timers whose onTimer failed. They are retried at least every five minutes, and `halley class status` names the instances'
 } as const
 
 export type ObjectsCounts = Counts<keyof typeof OBJECTS_COUNTS>

@@ -50,7 +50,7 @@ export const CALL_ERRORS = {
   },
   ARGUMENT_INVALID: {
     means: 'an argument of a call has the wrong type',
-    advice: 'The message names the argument.'
+    advice: 'The message names the argument. An object may have only the properties of its declared type.'
   },
   IMPURE: {
     means:

@@ -115,19 +115,22 @@ export class KeySpace {
     })
   }
 
-  /** Stores a value, or an object with code. */
+  /** Stores a value, creates an object with code, or with `update` gives a value to its `onUpdate`. */
   async put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult> {
     checkOptions('put', options)
     return this.#store(key, options)
   }
 
-  /** Sets a value, whatever was there before. The `onUpdate` of an object with code decides, as for a put. */
+  /** Sets a value, whatever was there before. An object with code takes it only with `update`, as for a put. */
   async set<T = Value>(key: string, value: Sent<T>, options: SetOptions = {}): Promise<WriteResult> {
     checkOptions('set', options)
     return this.#store(key, { ...options, value }, 'set')
   }
 
-  /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the scope `operate`. */
+  /**
+   * Gives an object new code, and keeps its state. If there is no object, it is created. Only the object's
+   * creator may deploy, and the token needs the scope `operate`.
+   */
   async deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
     checkOptions('deploy', options)
     return this.#store(key, options, dryRun ? 'rehearse' : 'deploy')

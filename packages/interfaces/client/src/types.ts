@@ -25,7 +25,7 @@ interface Conditional extends Retried {
   readonly ifMatch?: string | readonly string[]
   /** The object matches none of these contexts. `*`: the object does not exist. */
   readonly ifNoneMatch?: string | readonly string[]
-  /** From an earlier answer: the write supersedes only the versions that it showed. */
+  /** From an earlier answer: the write supersedes only the versions that it showed, instead of all. */
   readonly context?: string
 }
 
@@ -68,9 +68,9 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly ownerKey?: User
   /** The request is the owner's, and fails without `ownerKey`. Code with an `ownerKey` implies it. */
   readonly owned?: boolean
-  /** With the owner's key: the public key that alone may deploy from now on, or `nobody`. */
+  /** With the owner's key: the public key that is the owner from now on, or `nobody`. */
   readonly handTo?: string
-  /** Only change an existing object. Otherwise the error is NOT_FOUND. */
+  /** The value is for an existing object, or else the error is NOT_FOUND. An `onUpdate` needs this. */
   readonly update?: boolean
   /** Only create a new object: the same as `ifNoneMatch: '*'`. */
   readonly ifAbsent?: boolean
@@ -175,7 +175,7 @@ export interface WriteResult extends Answer {
   readonly versions: readonly string[]
   /** For a put with a signature: whether the node that stored it accepts the operator's key. */
   readonly signed?: boolean
-  /** For a put with `ttl`: that has not set the lifetime, because the object was kept or chooses its own. */
+  /** For a put with `ttl`: that has not set the lifetime, because the object existed or chooses its own. */
   readonly ttlIgnored?: true
   /** What the object answered, with `comet.answer`. */
   readonly value?: Value

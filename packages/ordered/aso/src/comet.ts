@@ -40,7 +40,7 @@ export interface Comet {
   verify(publicKey: string | Uint8Array, data: string | Uint8Array, signature: string | Uint8Array): boolean
   /** Logs a line of at most 2,048 characters. `halley try` and `halley logs` show it. */
   log(...parts: readonly unknown[]): void
-  /** Deletes the object after this event. */
+  /** Deletes the object after this event. In `onPut` it fails the event: return `null` there. */
   deleteSelf(): void
   /** Sets a timer, which runs `onTimer`. It replaces the timer of the same name. An object has at most 16 timers. In `onMerge`, it needs `at`. */
   setTimer(name: string, options: TimerOptions): void
@@ -67,7 +67,7 @@ export interface Comet {
    */
   get(key: string, nodes?: undefined, payload?: unknown): Promise<unknown>
   /**
-   * `put(key, value)` sends a value to another object, and rejects with NOT_FOUND if that object does not exist. This requires code that an
+   * `put(key, value)` sends an update to another object, and rejects with NOT_FOUND if that object does not exist. This requires code that an
    * operator has signed.
    */
   put(key: string, data: unknown): Promise<unknown>
@@ -81,8 +81,8 @@ export interface Comet {
    */
   put(key: string, data: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
   /**
-   * Deletes another object, unless its `onDelete` refuses. Resolves to false if that object does not exist. This requires code that an
-   * operator has signed.
+   * Deletes a plain value, or another object whose `onDelete` permits it. Resolves to false if there is none.
+   * This requires code that an operator has signed.
    */
   delete(key: string, payload?: unknown): Promise<boolean>
   /**

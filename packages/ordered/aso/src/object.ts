@@ -26,7 +26,7 @@ import type { Storable, Unstorable } from './storable.ts'
  *
  * @typeParam Own the properties of the state, and functions that handlers call as `this.name()`
  * @typeParam Payload the payload of a get or a delete. Clients can send anything, so a type other than `unknown` is only an expectation
- * @typeParam Incoming what is put over the object. The same applies to it
+ * @typeParam Incoming the value of an update. The same applies to it
  */
 export type ActiveObject<Own extends object, Payload = unknown, Incoming = unknown> = Own &
   Faults<Own> &
@@ -79,19 +79,22 @@ interface Handlers<Own extends object, Payload, Incoming> {
   /** Runs when the object is created under an unused key. Return `this` or nothing to store the object, or `null` to refuse. */
   onPut?(caller: Caller<never>): Awaitable<Stored<Own> | null>
   /**
-   * Runs when a client puts something under this object's key. Return `incoming` to replace the object with its code, `this` or nothing to
-   * keep this one with its changes, or `null` to refuse.
+   * Runs when a client puts a value with `update`. Return `this` or nothing to store the changes, or `null` to
+   * refuse. Another object replaces the state, and must omit none of its properties. The handlers stay.
    */
   onUpdate?(incoming: Incoming, caller: Caller<never>): Awaitable<Incoming | Stored<Own> | null>
   /**
-   * Runs when this code is deployed over former code. `this` is the object's state, with the initial values of new properties, and `previous` a copy of the old state.
-   * Return `this` or nothing to store it, or `null` to refuse. Without this handler, the old state's properties override the module's
-   * initial values.
+   * Runs when this code is deployed over other code. `this` is the old state, with the initial values of new
+   * properties, and `previous` a copy of the old state. A property stays until you delete it. Return `this` or
+   * nothing to store the state, or `null` to refuse.
    */
   onUpgrade?(previous: unknown, caller: Caller<never>): Awaitable<Stored<Own> | null>
   /** Runs on each get, and returns the reply. Without this handler, the reply is the state. */
   onGet?(caller: Caller<Payload>): unknown
-  /** Runs when a timer of the object is due. If onPut sets no timer, the object has one named `tick`, every ten minutes. */
+  /**
+   * Runs when a timer of the object is due, and is retried if it fails. Code that never names `setTimer` has a
+   * timer named `tick`, every ten minutes.
+   */
   onTimer?(timer: Tick): unknown
   /**
    * Runs for a message from another ordered object, and returns its answer. Throw to refuse it. Without this handler, all messages are
@@ -102,12 +105,12 @@ interface Handlers<Own extends object, Payload, Incoming> {
   onAnswer?(answer: Answer): unknown
   /**
    * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies besides the homes: elements of
-   * `neighbors`, or their ids. Changes to `this` are discarded.
+   * `neighbors`, or their ids. It may change only `local`.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
   selectReplicas?(neighbors: readonly Neighbor[]): Awaitable<readonly (string | Neighbor)[] | null | void>
-  /** Runs on a delete. Return `false` to refuse. */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing agrees
+  /** Runs on a delete, and permits it only by returning `true`. Without it, only the creator may delete. */
+  // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing refuses
   onDelete?(caller: Caller<Payload>): Awaitable<boolean | void>
   /**
    * Runs when concurrent versions meet, and returns the version that replaces them. It must be pure: it has no clock, no randomness, no

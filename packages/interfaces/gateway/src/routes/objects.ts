@@ -44,7 +44,8 @@ import { watchRoute } from './watching.ts'
 
 // Descriptions that several routes share.
 const PAYLOAD = `JSON of at most ${PAYLOAD_BYTES} bytes, which handlers read as \`caller.payload\``
-const CONTEXT = 'the context of an earlier response: only the versions in that response are superseded'
+const CONTEXT =
+  'the context of an earlier response: only the versions in that response are superseded, instead of all'
 const PIN =
   'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise the error is `PIN_MISMATCH`'
 const PROOF =
@@ -100,10 +101,11 @@ const OWNER_PROOF = {
     'with `owned`: the owner’s [proof](../../packages/dht/model/wire.md#owners) for this request'
 }
 const HAND_TO_QUERY = {
-  handTo: 'with `owned`: the public key that alone may deploy from now on, or `nobody`'
+  handTo: 'with `owned`: the public key that is the owner from now on, or `nobody`'
 }
 
-const UPDATE = '`true`: only change an existing object; if there is none, the error is `NOT_FOUND`'
+const UPDATE =
+  '`true`: only change an existing object; if there is none, the error is `NOT_FOUND`. A value reaches `onUpdate` only with this header'
 const CODE = `JavaScript of at most ${OBJECT_LIMITS.codeBytes} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
@@ -158,7 +160,7 @@ const PUT: RouteDescription = {
     code: CODE,
     signature: SIGNATURE,
     ttl: 'lifetime: milliseconds, or a string such as `"8h"`. Default: unlimited. With `set`, `"keep"` leaves it as it is',
-    n: `copies of the object, 1 to ${REPLICAS}. Default of \`n\`, \`r\` and \`w\`: those of the node`,
+    n: `copies of the object, 1 to ${REPLICAS}. Default of \`n\`, \`r\` and \`w\`: those of the object, or else of the node`,
     r: 'copies that a read waits for, 1 to `n`',
     w: 'copies that a write waits for, 1 to `n`'
   },
@@ -167,14 +169,14 @@ const PUT: RouteDescription = {
   answer: {
     ...WRITTEN,
     ...AFTER_PUT,
-    ttlIgnored: '`true` if `ttl` has not set the lifetime, because the object was kept or chooses its own'
+    ttlIgnored: '`true` if `ttl` has not set the lifetime, because the object existed or chooses its own'
   },
   errors: PUT_ERRORS,
   example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
 }
 
 const DEPLOY: RouteDescription = {
-  does: 'Gives an object new code, and keeps its state ([New code](../build/objects.md#new-code)). If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
+  does: 'Gives an object new code, and keeps its state ([New code](../build/objects.md#new-code)). Only its creator may. If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
   right: 'operate',
   bodyLimit: BODY_LIMITS.code,
   query: {

@@ -99,17 +99,18 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    */
   workflow<W extends Workflow = AnyWorkflow>(name: string, id: string, options?: RunOptions): Run<W>
   /**
-   * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
-   * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.
-   * @throws HalleyError REFUSED (by onPut or onUpdate), PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
+   * Stores a plain `value`, creates an object with `code`, or with `update` gives `value` to an object's
+   * onUpdate. `code` is an ES module whose default export holds the state and the handlers, and `value` then sets
+   * properties of that state. Putting the same code again changes nothing.
+   * @throws HalleyError REFUSED, PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
    */
   put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
   /** `put` for a value of your own type. A RegExp or a function anywhere in it is a compile error that names the place. */
   put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
   /**
-   * Sets a value, whatever was there before: it replaces all versions without code. If the object has code, its onUpdate decides, as for a
-   * put.
-   * @throws HalleyError REFUSED, also if the object has code but no onUpdate
+   * Sets a value, whatever was there before: it replaces all versions without code. With `update`, the onUpdate of an
+   * object with code decides, as for a put.
+   * @throws HalleyError REFUSED, also if the object has code, and `update` or an onUpdate is missing
    */
   set<_T = Value>(key: string, value: Value, options?: SetOptions): Promise<WriteResult>
   /** `set` for a value of your own type. */

@@ -151,7 +151,7 @@ export function warnOfSends(code: string | undefined, options: ObjectOptions, te
 }
 
 export function handToOption(): Option {
-  const text = 'transfer the owner’s right to deploy to this public key; "nobody" renounces it permanently'
+  const text = 'transfer the owner’s rights to this public key; "nobody" renounces them permanently'
   return new Option('--hand-to <key>', text).argParser(heirArgument)
 }
 
