@@ -166,7 +166,8 @@ test('each number is handed out once while the leader, which the client talks to
   const numbers: unknown[] = []
   const take = async () => {
     for (let count = 0; count < 10; count++)
-      if (numbers.push((await objects.set('counter', 0)).value) === 10) await members[0]?.stop()
+      if (numbers.push((await objects.set('counter', 0, { update: true })).value) === 10)
+        await members[0]?.stop()
   }
   await Promise.all([take(), take(), take(), take()])
   assert.deepEqual(new Set(numbers), new Set(Array.from({ length: 40 }, (_, at) => at + 1)))
