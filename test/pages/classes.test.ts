@@ -1,11 +1,12 @@
 // Runs the classes that the manual shows.
 import assert from 'node:assert/strict'
+import { createHmac } from 'node:crypto'
 import { stripTypeScriptTypes } from 'node:module'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { createTestNetwork } from 'halley-dht/testing'
 import * as Y from 'yjs'
-import { classCode } from '../support/class-code.ts'
+import { classCode, codeWithPackages } from '../support/class-code.ts'
 import { pageOf, sectionWith } from './blocks.ts'
 
 test('the class of the page on classes gives a seat to one of five callers', async () => {
@@ -164,4 +165,31 @@ test('the game loop of the page on rooms ticks while somebody plays, and no long
   const atLeaving = await time()
   await network.advance(1_000)
   assert.equal(await time(), atLeaving)
+})
+
+test('only an admin sets the secret of the billing class, and no webhook passes before that', async () => {
+  const [billing] = sectionWith(pageOf('docs/build/classes.md'), 'class Billing ')
+  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
+  const node = network.nodes[0]!
+  await node.classes.deploy('billing', { code: await codeWithPackages(billing!.text) })
+  const statusOf = async (secret: string) => {
+    const body = JSON.stringify({ type: 'customer.created' })
+    const time = Math.floor(network.time / 1000)
+    const digest = createHmac('sha256', secret).update(`${time}.${body}`).digest('hex')
+    const headers = { 'stripe-signature': `t=${time},v1=${digest}` }
+    const request = new Request('https://shop.example/v1/http/billing/main', {
+      method: 'POST',
+      headers,
+      body
+    })
+    return (await node.classes.fetch('billing', 'main', request)).status
+  }
+  const configure = (role: string, secret: string) =>
+    node.as('ann', { role }).object('billing', 'main').configure!(secret)
+
+  await assert.rejects(statusOf(''), { code: 'NOT_CONFIGURED' })
+  await assert.rejects(configure('guest', 'guessed'), { code: 'ADMINS_ONLY' })
+  await configure('admin', 'ours')
+  assert.equal(await statusOf('ours'), 200)
+  await assert.rejects(statusOf('guessed'), /No signatures found/)
 })
