@@ -70,17 +70,23 @@ describe('Comet, Application, application-specific DHT: selectReplicas(neighbors
       assert.equal(await besides(wrong), 0, wrong)
   })
 
-  it('chooses and does nothing else: what it changes in this, timers and deleteSelf are dropped, local stays', async () => {
-    await using network = await placed(
-      'n: 1, selectReplicas (neighbors) { this.n = 9; local.seen = neighbors.length; comet.setTimer("x", { every: "1m" }); comet.deleteSelf(); return [] }'
-    )
-    assert.deepEqual((await (network.nodes[1] as TestNode).get('k')).value, { n: 1 })
+  it('may change local', async () => {
+    await using network = await placed('selectReplicas (neighbors) { local.seen = neighbors.length; return [] }')
     assert.deepEqual(
       network.replicas('k').flatMap(({ local }) => local ?? []),
       [{ seen: 8 }]
     )
-    const [version] = (await (network.nodes[1] as TestNode).inspect('k')).versions
-    assert.ok(!(version?.timers ?? []).some(({ name }) => name === 'x'))
+  })
+
+  it('fails if it changes this or a timer, or deletes the object, and none of it takes effect', async () => {
+    for (const change of ['this.n = 9', 'comet.setTimer("x", { every: "1m" })', 'comet.deleteSelf()']) {
+      await using network = await placed(`n: 1, selectReplicas (neighbors) { ${change}; return neighbors }`)
+      const node = network.nodes[1] as TestNode
+      assert.match(network.logs('k')[0]?.text ?? '', /^SELECTION_INVALID/, change)
+      assert.deepEqual([(await node.get('k')).value, holders(network).length], [{ n: 1 }, 3])
+      const [version] = (await node.inspect('k')).versions
+      assert.ok(!version?.timers?.some(({ name }) => name === 'x'))
+    }
   })
 
   it('whom it names no more has no copy when the lease is over', async () => {
@@ -88,7 +94,7 @@ describe('Comet, Application, application-specific DHT: selectReplicas(neighbors
       `onUpdate () { this.alone = true }, selectReplicas (neighbors) { return this.alone ? [] : neighbors.slice(-1) }`
     )
     assert.equal(holders(network).length, 4)
-    await (network.nodes[0] as TestNode).put('k', { value: 1 })
+    await (network.nodes[0] as TestNode).put('k', { value: 1, update: true })
     await network.advance('2h')
     assert.equal(holders(network).length, 3)
   })

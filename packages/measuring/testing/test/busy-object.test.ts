@@ -95,7 +95,7 @@ describe('a busy object', () => {
     await node!.put('counter', { code })
     const got = await Promise.all(Array.from({ length: CLIENTS }, () => node!.get('counter')))
     for (const { value, context } of got) {
-      const put = node!.put('counter', { value: 0, ifMatch: context })
+      const put = node!.put('counter', { value: 0, update: true, ifMatch: context })
       if (value === CLIENTS) await put
       else await assert.rejects(put, { code: 'PRECONDITION_FAILED' })
     }

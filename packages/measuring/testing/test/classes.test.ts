@@ -412,7 +412,7 @@ test('an upgrade fills in new fields, but not those that a method has cleared', 
     const code = await classCode(`export default class {
       optional?: string = 'a'; union: string | undefined = 'b'; #hidden = 'c'; deleted = 'd'; ${more}
       clear() { Object.assign(this, { optional: undefined, union: undefined }); this.#hidden = undefined; delete this.deleted }
-      show() { return { ...this } }
+      show() { return { ...this, hidden: this.#hidden } }
     }`)
     await classes.deploy('coupon', { code })
   }
