@@ -12,14 +12,14 @@ const address = '192.0.2.1'
 function program(name: string, characters: number): string {
   const method = (at: number) =>
     `  add${at}(item) { const all = this.lists[item.kind] ?? []; if (all.length < ${at}) all.push({ ...item }); return all },\n`
-  const end = `  onPut() { ${name}++ } }`
-  let code = `let ${name} = 0; export default { lists: {},\n`
+  const end = `  onPut() { comet.${name}() } }`
+  let code = 'export default { lists: {},\n'
   for (let at = 0; code.length + method(at).length + end.length <= characters; at++) code += method(at)
   return code.padEnd(characters - end.length) + end
 }
 
 const messagesOf = ({ warnings = [] }: { warnings?: readonly { message: string }[] }) =>
-  warnings.map(({ message }) => message.split(',')[0])
+  warnings.map(({ message }) => message.split(/[,:]/)[0])
 
 const inspect = () => Promise.reject(new HalleyError('TIMEOUT', 'no answer'))
 
@@ -29,7 +29,7 @@ test('a program of 64 KiB is checked whole, whatever the node has checked before
   const results = await Promise.all(names.map((name) => put('key', { code: program(name, 65_536), address })))
   assert.deepEqual(
     results.map(messagesOf),
-    names.map((name) => [`a handler changes ${name}`])
+    names.map((name) => [`comet.${name} does not exist`])
   )
 })
 
@@ -41,7 +41,9 @@ test('larger code is stored, and its result says that it was not checked. A sour
     assert.deepEqual(result.versions, ['a:1'])
     assert.match(messagesOf(result).join(), /^a node does not check code above 64 KiB/)
   }
-  assert.deepEqual(messagesOf(await put('key', { code: mapped(70_000), address })), ['a handler changes v'])
+  assert.deepEqual(messagesOf(await put('key', { code: mapped(70_000), address })), [
+    'comet.v does not exist'
+  ])
 })
 
 /** Counts the turns of the event loop. */
@@ -78,7 +80,7 @@ test('the code of a client that has hung up is not checked', async () => {
   const { put } = new Linter().around({ put: write, deploy: write, inspect })
   const code = program('v', 1_000)
   assert.deepEqual(messagesOf(await put('key', { code, address, signal: AbortSignal.abort() })), [])
-  assert.deepEqual(messagesOf(await put('key', { code, address })), ['a handler changes v'])
+  assert.deepEqual(messagesOf(await put('key', { code, address })), ['comet.v does not exist'])
 })
 
 test('the text shows a misspelt handler that the syntax hides, and no warning appears twice', async () => {
