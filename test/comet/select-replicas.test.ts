@@ -71,7 +71,9 @@ describe('Comet, Application, application-specific DHT: selectReplicas(neighbors
   })
 
   it('may change local', async () => {
-    await using network = await placed('selectReplicas (neighbors) { local.seen = neighbors.length; return [] }')
+    await using network = await placed(
+      'selectReplicas (neighbors) { local.seen = neighbors.length; return [] }'
+    )
     assert.deepEqual(
       network.replicas('k').flatMap(({ local }) => local ?? []),
       [{ seen: 8 }]

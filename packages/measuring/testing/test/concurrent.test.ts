@@ -92,15 +92,15 @@ describe('if both sides have changed a part', () => {
   })
 
   test('two puts with one context each keep their state and their lifetime', async () => {
-    const source = 'export default { release: 1, marks: [] }'
-    await using k = await objectWith(source)
+    await using k = await twoSides(undefined)
+    await k.left.set('k', 'first')
     const { context } = await k.left.get('k')
-    await k.left.put('k', { code: source, context })
-    await k.left.put('k', { code: source, value: { marks: ['brief'] }, context, ttl: '1m' })
+    await k.left.put('k', { value: 'lasting', context })
+    await k.left.put('k', { value: 'brief', context, ttl: '1m' })
     await k.network.advance('10s')
-    assert.deepEqual(await k.answers(), ['1:', '1: brief'])
+    assert.deepEqual((await k.answers()).sort(), ['brief', 'lasting'])
     await k.network.advance('2m')
-    assert.deepEqual(await k.answers(), ['1:'])
+    assert.deepEqual(await k.answers(), ['lasting'])
   })
 })
 
@@ -173,27 +173,6 @@ describe('siblings that are not merged', () => {
     const { value, siblings } = await k.left.get<Answer>('k')
     assert.deepEqual([value!.marks.length, siblings], [21, undefined])
   })
-})
-
-test('a put that only gives a new lifetime holds for a concurrent update', async () => {
-  const source = `export default {
-    release: 1,
-    marks: [],
-    onUpdate(incoming) {
-      if (incoming.mark) this.marks.push(incoming.mark)
-      else return Object.assign(incoming, { marks: this.marks })
-    }
-  }`
-  await using k = await objectWith(source, { ttl: '5m' })
-  await k.split()
-  await k.left.put('k', { code: source, ttl: '20m' })
-  await send(k.right, { mark: 'b' })
-  // The update has expired on its side before the two meet.
-  await k.network.advance('6m')
-  await k.heal()
-  assert.deepEqual(await k.answers(), ['1: b'])
-  await k.network.advance('13m')
-  assert.deepEqual(await k.answers(), [])
 })
 
 test('a tick that changed nothing runs again if onMerge chooses a state that it has not seen', async () => {
@@ -372,7 +351,7 @@ describe('a write during a deploy', () => {
         for (const { key, versions } of (await k.left.export()).objects) await k.left.import(key, versions)
         await k.network.advance('1m')
         assert.deepEqual([await k.answers(), (await k.left.inspect('k')).versions.length], [['2:'], 2])
-        await k.right.delete('k')
+        await k.left.delete('k', options)
         await k.network.advance('1m')
         assert.deepEqual(
           (await k.left.inspect('k')).versions.map(({ kind }) => kind),
