@@ -16,7 +16,7 @@ export interface Entry {
   readonly then: readonly Step[]
 }
 
-interface Step {
+export interface Step {
   readonly do: string
   readonly key?: string
   readonly value?: unknown
@@ -31,6 +31,8 @@ interface Step {
   readonly atLeast?: Record<string, number>
   readonly somewhere?: readonly string[]
   readonly fails?: string
+  /** The index of the node that gets a write. The archive's own steps all use the first, which stored its entries. */
+  readonly through?: number
 }
 
 /** The ways to reach one node. */
@@ -43,11 +45,13 @@ export interface Reach {
 /** The network of the archive, or a node into which its export or backup was restored. */
 export interface Target {
   readonly nodes: readonly Reach[]
+  /** Whether the first node is the only creator of what is stored. */
+  readonly isOpen: boolean
   readonly people: Readonly<Record<string, User>>
   readonly sources: Readonly<Record<string, string>>
   readonly tracker: string | undefined
   /** Runs `halley` in the folder of the sources. Throws an error with the code that it reports. */
-  halley(words: readonly string[]): Promise<void>
+  halley(words: readonly string[], through?: number): Promise<void>
   /** The peers of a topic, as a visiting node finds them. */
   find(topic: string): Promise<string[]>
 }
@@ -66,15 +70,21 @@ function expandRepeats(_name: string, value: { $repeat?: [string, number] } | nu
   return value?.$repeat === undefined ? value : value.$repeat[0].repeat(value.$repeat[1])
 }
 
-async function checkStep(target: Target, step: Step & { key: string }, isOrdered: boolean): Promise<void> {
+export async function checkStep(
+  target: Target,
+  step: Step & { key: string },
+  isOrdered: boolean
+): Promise<void> {
   const checkAt = async (node: Reach) => {
     const performed = perform(target, node, step, isOrdered)
-    if (step.fails === undefined) compare(step, await performed)
+    const isStranger = target.isOpen && node !== target.nodes[0]
+    if (step.do === 'inspect' && isStranger) compareWithoutNames(step, await performed)
+    else if (step.fails === undefined) compare(step, await performed)
     else await assert.rejects(performed, { code: step.fails })
   }
   try {
     if (READS.has(step.do)) for (const node of target.nodes) await eventually(() => checkAt(node), PENDING_MS)
-    else await checkAt(target.nodes[0]!)
+    else await checkAt(target.nodes[step.through ?? 0]!)
   } catch (cause) {
     throw new Error(`the step ${JSON.stringify(step).slice(0, 200)} failed: ${cause}`, { cause })
   }
@@ -136,7 +146,7 @@ async function perform(
       return { ...status, error: status.error?.code }
     }
     case 'command':
-      return target.halley(args as string[])
+      return target.halley(args as string[], step.through)
     case 'announce':
       return announce(target.tracker!, step.options!)
     case 'find':
@@ -161,6 +171,15 @@ function compare({ do: action, gives = {}, inOrder, atLeast = {}, somewhere = []
     const all = JSON.stringify([result.value, result.siblings])
     assert.ok(all.includes(JSON.stringify(text)), `${text} is not in ${all}`)
   }
+}
+
+/** Since that release, an object with an onGet shows a stranger when its timers are due, but not their names. */
+function compareWithoutNames(step: Step, found: unknown): void {
+  const { timers: wanted = {}, ...gives } = step.gives ?? {}
+  compare({ ...step, gives }, found)
+  const times = Object.values((found as { timers: object }).timers)
+  for (const due of Object.values(wanted as object))
+    assert.ok(times.includes(due), `no timer is due at ${due}`)
 }
 
 /** Unlike `deepEqual`, this text shows the order of properties and elements. */

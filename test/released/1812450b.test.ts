@@ -1,12 +1,13 @@
 // Real nodes start on the data folders that two networks of 1812450b (0.9.0) left: `private` was killed, and
 // `open` was stopped. Every entry of the archive's expected.json must hold there, and also in an empty node
-// that has imported its export or restored its backup.
+// that has imported its export or restored its backup. Afterwards, what is stored has to obey its creator.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { createClient, createUser, type User } from '@halley/client'
 import { acquainted, type Started } from '../force/processes.ts'
 import { freePort, LAUNCHER, Program } from '../support/program.ts'
+import { checkCreatorsRights, checkMembersRights } from './1812450b-rights.ts'
 import { checkEntry, type Entry, type Target } from './1812450b-steps.ts'
 import { startShifted, unpack, withShiftedClock } from './archive.ts'
 import { connect, readJson, startEmpty, startShop } from './nodes.ts'
@@ -23,6 +24,7 @@ interface Running {
   readonly expected: Expected
   readonly shiftMs: number
   readonly nodes: readonly Started[]
+  readonly isOpen?: boolean
   readonly token?: string | undefined
   readonly tracker?: string | undefined
 }
@@ -37,7 +39,10 @@ for (const name of ['private', 'open'])
     await acquainted(nodes, options.token)
     await network.servingGroups()
     const { tracker } = readJson(folder, name, 'node-1/node.json')
-    await checkEntries(t, { ...network, token: options.token, tracker }, expected.entries)
+    const isOpen = name === 'open'
+    const target = await targetOf(t, { ...network, isOpen, token: options.token, tracker })
+    await checkEntries(t, target, expected.entries)
+    await (isOpen ? checkCreatorsRights : checkMembersRights)(t, target)
   })
 
 for (const [command, path] of [
@@ -57,14 +62,10 @@ for (const [command, path] of [
     const words = [command, join(folder, path), '--no-save', '--node', node.http]
     await startShifted(t, shiftMs, LAUNCHER, ...words).succeeds()
     const entries = expected.entries.filter(({ onlyInFolders }) => !onlyInFolders)
-    await checkEntries(t, { folder, expected, shiftMs, nodes: [node], tracker }, entries)
+    await checkEntries(t, await targetOf(t, { folder, expected, shiftMs, nodes: [node], tracker }), entries)
   })
 
-async function checkEntries(t: TestContext, running: Running, entries: readonly Entry[]): Promise<void> {
-  // The clients sign their requests, so they need the nodes' time.
-  const trueNow = Date.now
-  t.mock.method(Date, 'now', () => trueNow() + running.shiftMs)
-  const target = await targetOf(t, running)
+async function checkEntries(t: TestContext, target: Target, entries: readonly Entry[]): Promise<void> {
   await Promise.all(
     entries.map((entry) =>
       t.test(`${entry.ordered ? 'ordered ' : ''}${entry.key.slice(0, 80)}`, () => checkEntry(target, entry))
@@ -74,6 +75,9 @@ async function checkEntries(t: TestContext, running: Running, entries: readonly 
 
 async function targetOf(t: TestContext, running: Running): Promise<Target> {
   const { folder, expected, shiftMs, nodes, token, tracker } = running
+  // The clients sign their requests, so they need the nodes' time.
+  const trueNow = Date.now
+  t.mock.method(Date, 'now', () => trueNow() + shiftMs)
   const sources: Record<string, string> = readJson(folder, 'expected.json').sources
   const project = join(folder, 'project')
   const write = (path: string, text: string) => {
@@ -81,6 +85,10 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
     writeFileSync(join(project, path), text)
   }
   for (const [path, text] of Object.entries(sources)) write(path, text)
+  write(
+    'second/till.ts',
+    sources['till.ts']!.replace('show()', 'count() { return this.notes.length }\n  show()')
+  )
   const people: Record<string, User> = {}
   for (const [name, { privateKey }] of Object.entries(expected.people)) {
     write(`keys/${name}.pem`, privateKey)
@@ -97,9 +105,9 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
     }
     return { ask, clientOf }
   }
-  const halley = async (words: readonly string[]) => {
+  const halley = async (words: readonly string[], through = 0) => {
     const [env, ...variables] = withShiftedClock(shiftMs) as [string, ...string[]]
-    const node = ['--node', nodes[0]!.http, ...(token === undefined ? [] : ['--token', token])]
+    const node = ['--node', nodes[through]!.http, ...(token === undefined ? [] : ['--token', token])]
     const command = [...variables, process.execPath, LAUNCHER, ...words, ...node]
     const { code, err } = await new Program(env, command, { cwd: project, stdin: 'ignore' }).result()
     if (code !== 0) throw Object.assign(new Error(err), { code: /\b[A-Z]+(_[A-Z]+)+\b/.exec(err)?.[0] })
@@ -108,5 +116,5 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
     const visitor = join(import.meta.dirname, '1812450b-visitor.ts')
     return JSON.parse(await startShifted(t, shiftMs, visitor, nodes[0]!.addresses[0]!, topic).succeeds())
   }
-  return { nodes: nodes.map(reach), people, sources, tracker, halley, find }
+  return { nodes: nodes.map(reach), isOpen: running.isOpen ?? false, people, sources, tracker, halley, find }
 }

@@ -124,7 +124,7 @@ async function checkRivals({ client }: Stored<Open>): Promise<void> {
       { who: 'eve', text: 'of eve', count: 100 * count }
     ])
   assert.deepEqual(await answers(), expected('of ann', 4))
-  await client.put('name', { value: { password: 'ann', text: 'changed' } })
+  await client.put('name', { value: { password: 'ann', text: 'changed' }, update: true })
   assert.deepEqual(await answers(), expected('changed', 5))
 }
 

@@ -124,7 +124,10 @@ for (const placement of PLACEMENTS)
       assert.deepEqual((await client.get('tally')).value, expected.tally)
       assert.equal((await inspect('objects/tally'))?.timers?.length, 1)
       for (const more of [0, 1])
-        assert.equal((await client.ordered.put('tickets', { value: 0 })).value, expected.tickets + more)
+        assert.equal(
+          (await client.ordered.put('tickets', { value: 0, update: true })).value,
+          expected.tickets + more
+        )
     })
 
     await t.test('keeps each instance at its version of its class', async () => {

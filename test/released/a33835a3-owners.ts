@@ -68,7 +68,11 @@ export async function guardsOwnedObjects(network: Stored<WithOwners>, space: Spa
     for (const other of OWNERS.filter((owner) => owner !== entitled))
       for (const adopt of [false, true]) await assert.rejects(deploy(key, other, adopt), /NOT_OWNER/)
     // With W = 1, a deploy through another node might not see this put.
-    await ask(`/v1/${space}/${key}`, { method: 'PUT', body: JSON.stringify({ value: 'changed' }) })
+    await ask(`/v1/${space}/${key}`, {
+      method: 'PUT',
+      headers: { 'halley-update': 'true' },
+      body: JSON.stringify({ value: 'changed' })
+    })
     await shows(key, value.replace('written', 'changed'))
     if (entitled === 'nobody') continue
 

@@ -98,14 +98,18 @@ async function checkTimerFailures(network: Stored<Open>): Promise<void> {
     return Object.fromEntries(versions.at(-1)!.timerFailures.map((one) => [one.timer, one]))
   }
   const { message, ...shown } = expected.failure
-  const { once, often } = await failures()
-  assert.deepEqual(once, shown)
+  const ofOwner = () =>
+    failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
+  const { once, often } = await ofOwner()
+  assert.deepEqual(once, { ...shown, message: once!.message })
+  assert.match(once!.message, new RegExp(message))
   assert.ok(often)
-  const ofOwner = await failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
-  assert.match(ofOwner.once!.message, new RegExp(message))
 
-  await client.put('alarm', { value: 1 })
-  await eventually(async () => assert.deepEqual(await failures(), { once: shown }), PENDING_MS)
+  await client.put('alarm', { value: 1, update: true })
+  await eventually(async () => assert.deepEqual(await ofOwner(), { once }), PENDING_MS)
+  const [ofStranger] = Object.values(await failures())
+  assert.match(ofStranger!.timer, /^\(hidden/)
+  assert.deepEqual({ ...ofStranger, timer: shown.timer }, shown)
 }
 
 async function checkTracker({ tracker }: Private): Promise<void> {

@@ -91,7 +91,7 @@ export async function addsLetters(target: Target, group: Group): Promise<void> {
     const key = `${group}/${name}`
     await eventually(() => settled(target, key))
     const before = (await target.client.get<Mailbox>(key)).value!
-    await target.client.put(key, { value: { letter: 'new' } })
+    await target.client.put(key, { value: { letter: 'new' }, update: true })
     await eventually(async () => {
       await settled(target, key)
       await shows(target, key, { ...before, letters: [...before.letters, 'new'] })

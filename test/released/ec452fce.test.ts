@@ -152,8 +152,8 @@ async function checkRivals({ client, expected }: Stored<Open>): Promise<void> {
     { value: { who: 'ann', text: 'of ann' } }
   ])
   const value = { password: 'eve', text: 'changed' }
-  await assert.rejects(client.put('name', { value }), { code: 'REFUSED' })
-  await client.put('name', { value, pin: expected.pin })
+  await assert.rejects(client.put('name', { value, update: true }), { code: 'REFUSED' })
+  await client.put('name', { value, update: true, pin: expected.pin })
   assert.equal((await client.get('freed')).found, false)
 }
 

@@ -120,7 +120,7 @@ async function checkDefaultTimer({ ask, client }: Network): Promise<void> {
       assert.deepEqual(new Set(names), new Set([timer]))
     })
   await hasOnly('tick')
-  await eventually(() => client.put('ticker', { value: 1 }))
+  await eventually(() => client.put('ticker', { value: 1, update: true }))
   await hasOnly('own')
 }
 

@@ -49,7 +49,7 @@ for (const flags of [[], ['--ordered']])
     assert.match(forgotten.err, flags.length > 0 ? /add --ordered/ : /leave out --ordered/)
     await shows(state, 'delete', 'a/b')
     await shows(state, 'deploy', 'counter', file)
-    await shows(/answer +1/, 'set', 'counter', '0')
+    await shows(/answer +1/, 'set', 'counter', '0', '--update')
     await shows(state, 'inspect', 'counter')
     await shows(/export default/, 'source', 'counter')
     await shows(/counted/, 'logs', 'counter')
@@ -68,7 +68,7 @@ test('a command whose answer is lost has one effect on an ordered object', async
     if (proxy.seen.length === 2) return badGateway(response)
     pass()
   }
-  const { out, err } = await captured('set', 'counter', '0', '--ordered', '--node', proxy.url)
+  const { out, err } = await captured('set', 'counter', '0', '--update', '--ordered', '--node', proxy.url)
   assert.match(out, /answer +1/, err)
   assert.deepEqual([proxy.seen.length, (await node.ordered.get('counter')).value], [3, 1])
 })
@@ -115,8 +115,8 @@ test('rows are listed, inspected, exported, and restored from a backup', async (
   const { ordered } = nodes.at('a')
   for (const key of ['large', 'small']) await ordered.deploy(key, { code: SHELF })
   for (let from = 0; from < 2_000; from += 100)
-    await ordered.put('large', { value: { from, to: from + 100 } })
-  await ordered.put('small', { value: { from: 0, to: 2 } })
+    await ordered.put('large', { value: { from, to: from + 100 }, update: true })
+  await ordered.put('small', { value: { from: 0, to: 2 }, update: true })
   assert.equal(
     await halley('rows', 'large', 'row/1000', '--reverse', '--after', 'row/10001'),
     'row/10000  {"at":0,"bytes":{"$bytes":"AQ=="}}\n1 of 2,000 rows, which take 49,720 bytes in all'

@@ -102,7 +102,7 @@ for (const isOrdered of [false, true]) {
   test(`${space}: a retry with a fresh JWT gets the first answer, and another user does not`, async () => {
     const key = await created('retried')
     const put = async (name: string, sub: string) =>
-      (await at(name).put(key, { value: 0, idempotencyKey: 'same', jwt: await idp.sign(sub) })).value
+      (await at(name).put(key, { value: 0, update: true, idempotencyKey: 'same', jwt: await idp.sign(sub) })).value
     assert.deepEqual(
       [await put('a', 'ann'), await put('b', 'ann'), await put('c', 'bo')],
       [
@@ -131,7 +131,7 @@ for (const isOrdered of [false, true]) {
     const key = await created('renewed')
     const [stale, fresh] = [await idp.sign('ann', { exp: inSeconds(-1) }), await idp.sign('ann')]
     const put = (jwt: NonNullable<ClientOptions['jwt']>) =>
-      inSpace(clientOf(t, { jwt })).put(key, { value: 0 })
+      inSpace(clientOf(t, { jwt })).put(key, { value: 0, update: true })
     await assert.rejects(put(stale), { code: 'JWT_EXPIRED' })
     await assert.rejects(
       put(() => stale),
@@ -152,7 +152,7 @@ for (const isOrdered of [false, true]) {
     for (const puts of [0, 1]) {
       assert.deepEqual((await ann.next()).value?.value, [ANN, 'ann', puts])
       assert.deepEqual((await bo.next()).value?.value, [BO, 'bo', puts])
-      await at('a').put(key, { value: 0 })
+      await at('a').put(key, { value: 0, update: true })
     }
   })
 
@@ -170,7 +170,7 @@ for (const isOrdered of [false, true]) {
     )
     assert.match(await (await events).text(), /JWT_EXPIRED.*\s*$/)
     await until(() => jwts.length === 0)
-    await at('a').put(key, { value: 0 })
+    await at('a').put(key, { value: 0, update: true })
     await until(async () => isDeepStrictEqual((await renewing.next()).value?.value, [ANN, 'new', 1]))
   })
 
@@ -208,8 +208,8 @@ for (const isOrdered of [false, true]) {
       'a+b',
       0
     ])
-    assert.deepEqual(await answer('admin', 'put', key, '--value', '0', '--user', 'cy'), ['cy', 1])
-    assert.deepEqual(await answer('page', 'set', key, '0', '--jwt', `@${file}`), [ANN, 2])
+    assert.deepEqual(await answer('admin', 'put', key, '--value', '0', '--update', '--user', 'cy'), ['cy', 1])
+    assert.deepEqual(await answer('page', 'set', key, '0', '--update', '--jwt', `@${file}`), [ANN, 2])
     for (const command of ['delete', 'watch']) {
       assert.match((await halley('page', command, key, '--user', 'cy')).err, /RIGHT_MISSING/)
       assert.match((await halley('page', command, key, '--jwt', 'nonsense')).err, /JWT_INVALID/)

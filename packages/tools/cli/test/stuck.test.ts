@@ -25,10 +25,10 @@ test('a failing merge shows in the commands, with its key and its message only f
     (await nodes.at('a').inspect('cart-7')).replicas.every(({ versions }) => versions?.length === 1)
   )
   await nodes.stop('b')
-  await nodes.at('a').put('cart-7', { value: { add: 'tea' } })
+  await nodes.at('a').put('cart-7', { value: { add: 'tea' }, update: true })
   await nodes.stop('a')
   await nodes.start('b')
-  await nodes.at('b').put('cart-7', { value: { add: 'tea and jam' } })
+  await nodes.at('b').put('cart-7', { value: { add: 'tea and jam' }, update: true })
   await nodes.start('a')
 
   const node = nodes.at('a')
@@ -49,7 +49,8 @@ test('a failing merge shows in the commands, with its key and its message only f
   )
   const { stuck } = JSON.parse((await as('reader', 'inspect', 'cart-7', '--json')).out)
   assert.deepEqual(Object.keys(stuck[0]), ['kind', 'since', 'code', 'cause', 'remedy'])
-  assert.equal((await as('reader', 'logs', 'cart-7')).out.match(/merge keeps failing/g)?.length, 1)
+  assert.match((await as('reader', 'logs', 'cart-7')).err, /RIGHT_MISSING/)
+  assert.equal((await as('operator', 'logs', 'cart-7')).out.match(/merge keeps failing/g)?.length, 1)
 
   const health = await as('operator', 'health', '--check')
   assert.equal(health.code, 0)

@@ -501,7 +501,7 @@ test('the undo of an import brings back the sends that the import has cancelled'
   await captured('export', file, '--node', url)
   const release = await holdMessages()
   await call('account/0', 'transfer', 'account/1', 5)
-  await node.ordered.set('single', 1)
+  await node.ordered.set('single', 1, { update: true })
   for (const key of ['account/0', 'single']) {
     const said = await halley('import', file, key)
     assert.match(said, /cancelled 1 waiting message; "halley undo"/)
