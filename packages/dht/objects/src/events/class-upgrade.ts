@@ -19,6 +19,7 @@ import {
 import type { Invocation, Outcome } from '../invocation.ts'
 import { stateToUpgrade } from '../old-data/lost-progress.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
+import { unlessReverting } from './leftovers.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { withEarlierProgress } from './migrations.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
@@ -72,12 +73,8 @@ export function nextUpgradeRun(
   // Stored code may report no fields. It then plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
-  const { plan, removed } = planUpgrade(
-    Object.keys(previous),
-    formerCode?.removed,
-    former?.ok ? classFieldsOf(former.reply) : undefined,
-    fields
-  )
+  const formerFields = former?.ok ? classFieldsOf(former.reply) : undefined
+  const { plan, removed } = planUpgrade(Object.keys(previous), formerCode?.removed, formerFields, fields)
   if (fields.failure !== undefined && plan.added.length > 0) {
     const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
     return ended({ ok: false, failure: { code: 'HANDLER_THREW', message }, usage: trial.usage }, 1)
@@ -86,7 +83,9 @@ export function nextUpgradeRun(
     const state = upgradeInput(previous, trial.state, plan, fields)
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
-  return ended(withEarlierProgress(incoming, upgrade.ok && removed ? { ...upgrade, removed } : upgrade), 2)
+  const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
+  const checked = isRepeated ? unlessReverting(version, upgrade, plan.fields) : upgrade
+  return ended(withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked), 2)
 }
 
 /**

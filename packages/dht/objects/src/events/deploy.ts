@@ -33,10 +33,20 @@ import { isCreator, notCreator } from '../creator.ts'
 import { dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
 import { asClaimed, changesHands, deployRefusal, needsAdoption } from '../owners.ts'
-import { type EventFacts, failDeploy, invoke, localChange, type Step } from '../step.ts'
+import {
+  type EventFacts,
+  failDeploy,
+  handles,
+  invoke,
+  localChange,
+  propertiesOf,
+  type Step
+} from '../step.ts'
+import { isClass } from './class-upgrade.ts'
 import { conversionsAfter, missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
+import { unlessReverting } from './leftovers.ts'
 import { handlersInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
@@ -69,7 +79,11 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     const declared = isOrdered(request.key) ? undefined : loaded
     const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)
     if ('next' in upgraded) return upgraded.next
-    const outcome = withUpgradedFields(facts.key, version, upgraded.outcome)
+    const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
+    const checked = isRepeated
+      ? unlessReverting(version, upgraded.outcome, Object.keys(propertiesOf(loaded) ?? {}))
+      : upgraded.outcome
+    const outcome = withUpgradedFields(facts.key, version, checked)
     if (!outcome.ok) return failDeploy(outcome)
     at += upgraded.runs
     unconverted ??= upgraded.unconverted

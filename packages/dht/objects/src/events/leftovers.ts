@@ -1,0 +1,37 @@
+// Keeps a rename from being repeated. onUpgrade runs at every deploy, and a field that the code no longer declares stays in the state. So
+// `this.title = previous.name` would bring back the old name at the next deploy, over whatever was written since.
+import { type Content, encodeValue } from '@halley/model'
+import type { Outcome } from '../invocation.ts'
+import { propertiesOf } from '../step.ts'
+
+/**
+ * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten a field with the value of a leftover: a field
+ * that the new code neither declares nor deletes.
+ */
+export function unlessReverting(
+  previous: Pick<Content, 'state'>,
+  outcome: Outcome,
+  declared: readonly string[]
+): Outcome {
+  if (!outcome.ok || outcome.decision === 'refuse') return outcome
+  const [before, after] = [fieldsOf(previous), fieldsOf(outcome)]
+  const isDeclared = new Set(declared)
+  const leftovers = new Map<string, string>()
+  for (const [name, value] of before)
+    if (!isDeclared.has(name) && after.get(name) === value) leftovers.set(value, name)
+  for (const [name, value] of after) {
+    const leftover = leftovers.get(value)
+    if (leftover === undefined || (before.get(name) ?? value) === value) continue
+    const message = `onUpgrade would overwrite ${name} with the old value of ${leftover}, which an earlier deploy has left in the state. It runs at every deploy, so remove that assignment, and delete this[${JSON.stringify(leftover)}]`
+    return { ok: false, failure: { code: 'VALUE_INVALID', message }, usage: outcome.usage }
+  }
+  return outcome
+}
+
+/** The encoded value of each field, as text that can be a key. */
+function fieldsOf(version: Pick<Content, 'state'>): Map<string, string> {
+  const fields = Object.entries(propertiesOf(version) ?? {})
+  return new Map(
+    fields.map(([name, value]) => [name, encodeValue(value, name, Number.POSITIVE_INFINITY).toBase64()])
+  )
+}
