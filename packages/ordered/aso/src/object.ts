@@ -110,8 +110,7 @@ interface Handlers<Own extends object, Payload, Incoming> {
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
   selectReplicas?(neighbors: readonly Neighbor[]): Awaitable<readonly (string | Neighbor)[] | null | void>
   /** Runs on a delete, and permits it only by returning `true`. Without it, only the creator may delete. */
-  // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing refuses
-  onDelete?(caller: Caller<Payload>): Awaitable<boolean | void>
+  onDelete?(caller: Caller<Payload>): Awaitable<boolean>
   /**
    * Runs when concurrent versions meet, and returns the version that replaces them. It must be pure: it has no clock, no randomness, no
    * node, and no `local`. It may set timers with `at`, and clear them.
