@@ -1,5 +1,5 @@
 // The test files that also run on an open network (features.test.ts). Workflows and caches are missing, because a deploy says that they do
-// not work there (rules.test.ts).
+// not work there (rules.test.ts). So are logins with claims, which are refused (open-logins.test.ts).
 
 export interface Feature {
   /** A pattern of test files. */
@@ -15,6 +15,7 @@ export interface Feature {
 const testing = (names: string): string => `packages/measuring/testing/test/${names}.test.ts`
 
 const LIMITS = 'it needs the limits of deployed code'
+const LOGIN = 'it needs a login, which an open network refuses'
 const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 
 export const FEATURES: readonly Feature[] = [
@@ -25,19 +26,22 @@ export const FEATURES: readonly Feature[] = [
         'these are rivals, among which a pin selects (seniority.test.ts)'
     }
   },
-  { files: testing('{methods,ordered,select,timers,update,usage,users,watching}') },
+  { files: testing('{methods,ordered,select,timers,update,usage,watching}') },
   {
     files: testing('{call-order,consistency,deploy,failing-timers,late,upgrades}'),
     sample: [
       'always-writable: many calls',
       'no split lets a get miss',
       'one of many puts with the same condition',
-      'asks the former code for anybody else',
-      'upgrades each of several versions',
+      'repairs an object whose onUpdate throws',
       'a tick at a replica is repeated',
       'a deploy adds new fields',
       'the copy for onUpgrade costs'
-    ]
+    ],
+    except: {
+      'takes over a value without code': 'such a deploy is refused (creator.test.ts)',
+      'the objects that two nodes have put at once': 'these are rivals, each with its own creator'
+    }
   },
   { files: testing('failed-sends'), exports: true, sample: ['a failed webhook outlasts crashes'] },
   { files: 'examples/{password,pub-sub,recursive-get}/simulated.test.ts' },
@@ -75,7 +79,7 @@ export const FEATURES: readonly Feature[] = [
     files: testing('classes'),
     exports: true,
     sample: ['and idle ones by the sweep', 'on each side of a split', 'a visitor creates instances'],
-    except: { '(always-writable, ring)': SLOW }
+    except: { '(always-writable, ring)': SLOW, 'methods know their user': LOGIN }
   },
   {
     files: testing('requests'),
@@ -95,6 +99,8 @@ export const FEATURES: readonly Feature[] = [
     ],
     except: {
       'a gateway that falls far behind': LIMITS,
+      'a grace period keeps the seat': LOGIN,
+      'keeps the user of its connection': LOGIN,
       'joins from one address': SLOW,
       'an export of a crowded room': SLOW
     }

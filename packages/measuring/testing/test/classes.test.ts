@@ -31,9 +31,10 @@ for (const { kind, members, placement } of KINDS) {
     const deployed = await a.classes.deploy('counter', { code: await counterCode(1, `${members}\n${more}`) })
     assert.equal(deployed.ordered, kind === 'ordered')
     const deploy = async (edition: number, others = '', percent = 100) =>
-      b.classes.deploy('counter', { code: await counterCode(edition, `${members}\n${others}`), percent })
+      a.classes.deploy('counter', { code: await counterCode(edition, `${members}\n${others}`), percent })
     const space = kind === 'ordered' ? c.ordered : c
-    return { network, a, b, c, deploy, space, [Symbol.asyncDispose]: network.close }
+    const remove = (key: string) => (kind === 'ordered' ? a.ordered : a).delete(key)
+    return { network, a, b, c, deploy, remove, space, [Symbol.asyncDispose]: network.close }
   }
   const it = (title: string, run: () => Promise<void>) =>
     test(forReleaseIf(placement === 'ring', `${title} (${kind}, ${placement})`), run)
@@ -194,7 +195,7 @@ for (const { kind, members, placement } of KINDS) {
     assert.equal((await counts.next()).value?.value, 3)
     await world.deploy(2)
     assert.equal((await editions.next()).value?.value, 2)
-    await world.space.delete('counter/c')
+    await world.remove('counter/c')
     assert.equal((await counts.next()).value?.value, 0)
   })
 
@@ -215,7 +216,7 @@ for (const { kind, members, placement } of KINDS) {
     await counter(a).add()
     await assert.rejects(space.get('counter/c', { payload: ['add'] }), { code: 'REFUSED' })
     await assert.rejects(space.get('counter/c'), { code: 'HANDLER_THREW' })
-    await assert.rejects(space.put('counter/c', { value: { count: 9 } }), { code: 'REFUSED' })
+    await assert.rejects(space.put('counter/c', { value: { count: 9 }, update: true }), { code: 'REFUSED' })
     const code = stubOf((await a.classes.list())[0]!.versions[0]!)
     await space.put('forged', { value: 0 })
     await assert.rejects(space.put('forged', { code, value: { count: 9 } }), { code: 'CODE_INVALID' })
@@ -232,7 +233,7 @@ for (const { kind, members, placement } of KINDS) {
     const taken = { code: 'REFUSED', message: /instance of a class/ }
     const code = 'export default {}'
     await assert.rejects(space.put('counter/c', { code }), taken)
-    await space.delete('counter/c')
+    await world.remove('counter/c')
     for (const node of network.nodes) {
       const inSpace = space === c ? node : node.ordered
       for (const key of ['counter/c', 'counter/next'])
@@ -268,7 +269,7 @@ for (const { kind, members, placement } of KINDS) {
     assert.deepEqual(await countsOf(a), { 1: 3, 2: 1 })
     assert.equal((await space.get('counter/get')).value, 11)
     await space.put('counter/put', { value: 5, update: true })
-    await space.delete('counter/delete')
+    await world.remove('counter/delete')
     assert.deepEqual(await countsOf(a), { 1: 0, 2: 3 })
     const counts = await Promise.all(['tick', 'get', 'put'].map((id) => counter(a, id).read()))
     assert.deepEqual(counts, [110, 11, 16])

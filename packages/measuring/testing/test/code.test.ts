@@ -69,16 +69,14 @@ describe('a pinned get', () => {
 })
 
 describe('a pinned put', () => {
-  it('replaces only an object with the expected code', () =>
+  it('updates only an object with the expected code', () =>
     within(async ([here, there]) => {
-      await here!.put('k', { code: COUNTER })
-      const { context } = await here!.get('k', { pin: hashOf(COUNTER) })
-      const pin = hashOf(OPEN)
-      await assert.rejects(there!.put('k', { value: 'mine', context, pin }), { code: 'PIN_MISMATCH' })
-      assert.equal((await here!.get('k')).value, 2)
-      const { context: later } = await here!.get('k')
-      await there!.put('k', { code: OPEN, context: later, pin: hashOf(COUNTER) })
-      assert.equal((await here!.inspect('k')).versions[0]?.codeHash, pin)
+      await here!.put('k', { code: OPEN })
+      const update = { value: { source: 'mine' }, update: true }
+      await assert.rejects(there!.put('k', { ...update, pin: hashOf(COUNTER) }), { code: 'PIN_MISMATCH' })
+      assert.deepEqual((await here!.get('k')).value, { source: 'public' })
+      await there!.put('k', { ...update, pin: hashOf(OPEN) })
+      assert.deepEqual((await here!.get('k')).value, { source: 'mine' })
     }))
 
   it('fails if there is no object', () =>
@@ -124,7 +122,7 @@ describe('the source of an object', () => {
       await here!.put('k', { code: OPEN })
       const [{ hash, source } = { hash: '', source: '' }, ...others] = await there!.source('k')
       assert.deepEqual([hash, source, others], [hashOf(OPEN), OPEN, []])
-      await here!.put('k', { value: { source: 'mine' } })
+      await here!.put('k', { value: { source: 'mine' }, update: true })
       await assert.rejects(there!.source('k'), { code: 'REFUSED' })
     }))
 

@@ -43,7 +43,7 @@ const cursors = ({ peers }: RoomHandle<Board>) =>
 test('peers see each other at any gateway, and their values are not written', async () => {
   await using world = await start()
   const { network, a, b, c, join } = world
-  const [ann, bob] = [await join(a.as('ann', { role: 'admin' }), 'ann'), await join(b, 'bob')]
+  const [ann, bob] = [await join(a.as('ann'), 'ann'), await join(b, 'bob')]
   await network.advance(100)
   const { revision } = await a.classes.call('board', 'b', 'present')
   for (let x = 1; x <= 100; x++) ann.setPresence({ x })

@@ -83,7 +83,7 @@ test('only an event that commits changes rows, and that gives a new revision', a
   const revision = async () => (await a.ordered.inspect('shelf')).revision!
   const first = await revision()
   await assert.rejects(run(['put', 'thrown', 1], ['fail']), { code: 'HANDLER_THREW' })
-  await assert.rejects(a.ordered.put('shelf', { value: { key: 'refused', result: null } }), {
+  await assert.rejects(a.ordered.put('shelf', { value: { key: 'refused', result: null }, update: true }), {
     code: 'REFUSED'
   })
   await assert.rejects(a.ordered.delete('shelf'), { code: 'REFUSED' })
@@ -91,23 +91,23 @@ test('only an event that commits changes rows, and that gives a new revision', a
   await a.ordered.deploy('shelf', { code: upgrade, dryRun: true })
   await run(['delete', 'absent'], ['list'])
   assert.deepEqual([await keys(), await revision()], [[], first])
-  await a.ordered.put('shelf', { value: { key: 'update' } })
+  await a.ordered.put('shelf', { value: { key: 'update' }, update: true })
   assert.ok((await revision()) > first)
   await run(['later', 'tick'], ['later', 'failing tick'], ['later', 'rejected tick'])
   await network.advance('2s')
   assert.deepEqual(await keys(), ['tick', 'update'])
 })
 
-test('a change of rows wakes a watcher, whose own changes are discarded', async () => {
-  await using world = await start(
-    `bump() { const n = (comet.rows.get('n') ?? 0) + 1; comet.rows.put('n', n); return n }`
-  )
+test('a change of rows wakes a watcher, whose own changes fail', async () => {
+  await using world = await start()
   const { a, run } = world
-  const watch = a.ordered.watch('shelf', { payload: [['bump']] })
+  await run(['put', 'n', 1])
+  await using watch = a.ordered.watch('shelf', { payload: [['get', 'n']] })
   assert.deepEqual((await watch.next()).value?.value, [1])
   await run(['put', 'n', 10])
-  assert.deepEqual((await watch.next()).value?.value, [11])
-  await watch.return()
+  assert.deepEqual((await watch.next()).value?.value, [10])
+  await using writing = a.ordered.watch('shelf', { payload: [['put', 'n', 11]] })
+  assert.equal((await writing.next()).value?.error?.code, 'METHOD_WRITES')
   assert.deepEqual(await run(['get', 'n']), [10])
 })
 
@@ -132,10 +132,10 @@ test('the rows of a leader that is cut off are discarded, and all nodes crashing
 })
 
 test('a deploy keeps the rows, and its onUpgrade may change them; a new object of the same name has none', async () => {
-  await using world = await start(`onUpdate(incoming) { comet.rows.put('asked', 1); return incoming }`)
-  const { network, a, b, run, keys } = world
+  await using world = await start(`onUpdate() { comet.rows.put('asked', 1) }`)
+  const { network, a, run, keys } = world
   await run(['put', 'old', 1])
-  await b.ordered.deploy('shelf', {
+  await a.ordered.deploy('shelf', {
     code: shelf(`onUpgrade() { comet.rows.put('new', comet.rows.get('old') + 1) }`)
   })
   assert.deepEqual(await run(['list']), [
