@@ -12,7 +12,7 @@ import { state } from './replacements.ts'
 const REPLACED = [import.meta.resolve('node:test'), import.meta.resolve('@halley/testing')]
 const replacements = import.meta.resolve('./replacements.ts')
 
-registerHooks({
+const hooks = registerHooks({
   resolve(specifier, context, next) {
     const found = next(specifier, context)
     return REPLACED.includes(found.url) ? next(replacements, context) : found
@@ -28,6 +28,8 @@ for (const feature of FEATURES)
     enter()
     suites.push(await loadAsSuite(file, enter))
   }
+// Other files may share this process, and need the real modules.
+hooks.deregister()
 
 test('each sample and exception names a test of features.ts', () => {
   const parts = FEATURES.flatMap(({ sample = [], except = {} }) => [...sample, ...Object.keys(except)])

@@ -185,7 +185,9 @@ test('clients cannot call what takes messages, and an object at the key of an in
     onAnswer({ error }) { this.codes.push(error?.code ?? 'taken') }
   }`
   await node.ordered.put('future/impostor', { code })
-  await assert.rejects(node.ordered.put('future/impostor', { value: {}, update: true }), { code: 'DESTINATION_UNKNOWN' })
+  await assert.rejects(node.ordered.put('future/impostor', { value: {}, update: true }), {
+    code: 'DESTINATION_UNKNOWN'
+  })
   await network.advance('5s')
   assert.deepEqual((await node.ordered.get('future/impostor')).value, { codes: ['SENDER_REFUSED', 'taken'] })
   assert.deepEqual([(await world.stateOf('b')).notes, requests], [['from anybody'], []])

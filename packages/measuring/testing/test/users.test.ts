@@ -8,8 +8,8 @@ const WHO = 'export default { onGet: ({ user, claims }) => ({ user, claims }) }'
 test('handlers see the user and the claims, through each node and in both key spaces', async () => {
   await using network = await createTestNetwork()
   for (const node of network.nodes) {
-    await node.deploy('who', { code: WHO })
-    await node.ordered.deploy('who', { code: WHO })
+    await node.put('who', { code: WHO })
+    await node.ordered.put('who', { code: WHO })
     for (const caller of [{ user: 'ann' }, { user: 'ann', claims: { role: node.id } }]) {
       const ann = node.as(caller.user, caller.claims)
       for (const space of [ann, ann.ordered]) {
