@@ -119,6 +119,7 @@ const handlers = {
   onDelete() {
     const error = { code: 'RUN_UNKNOWN', message: 'the run was deleted' }
     notify(hasEnded(this) ? this : { subscribers: this.subscribers, error }, 64)
+    return true
   }
 }
 
