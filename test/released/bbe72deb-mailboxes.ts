@@ -38,7 +38,8 @@ export async function hasLoneSide(target: Target): Promise<void> {
   }
 }
 
-export async function hasMailboxes(target: Target, group: Group): Promise<void> {
+/** @param isOpen on an open network, only the owner sees the names of an owned mailbox's timers */
+export async function hasMailboxes(target: Target, group: Group, isOpen = false): Promise<void> {
   const { says, leaseEnd, expiresAt, owner } = target.expected
   for (const [name, mailbox] of Object.entries(says)) {
     const key = `${group}/${name}`
@@ -50,7 +51,8 @@ export async function hasMailboxes(target: Target, group: Group): Promise<void> 
         assert.equal(version.ownedBy, OWNED.includes(name) ? owner.publicKey : undefined, key)
         assert.equal(version.expiresAt, name === 'shortened' ? expiresAt[group] : undefined, key)
         const timers = version.timers?.map((timer) => [timer.name, timer.due === leaseEnd])
-        assert.deepEqual(timers, [['lease', name === 'renewed']], key)
+        const shownAs = isOpen && OWNED.includes(name) ? '(hidden 1)' : 'lease'
+        assert.deepEqual(timers, [[shownAs, name === 'renewed']], key)
       }
     }, PENDING_MS)
   }

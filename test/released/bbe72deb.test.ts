@@ -65,7 +65,9 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
       const network = await withAllNodes(t, lone)
       await t.test('keeps the ticks that crossed a deploy', () => checkClock(network, loneClock.ticks))
       for (const group of GROUPS) {
-        await t.test(`has both sides' changes of ${group}/*`, () => hasMailboxes(network, group))
+        await t.test(`has both sides' changes of ${group}/*`, () =>
+          hasMailboxes(network, group, name === 'open')
+        )
         await t.test(`deploys to ${group}/*`, () => deploysMailboxes(network, group))
         await t.test(`writes to ${group}/*`, () => addsLetters(network, group))
       }
