@@ -104,13 +104,10 @@ test('a node on the way cannot change what was signed', async () => {
 test('a signed put keeps the numbers of the quorum that it does not name', async (t) => {
   const user = await createUser()
   const client = connected(t, { nodes: urls, user })
+  type Options = { value: number; n?: number; r?: number; w: number }
   const ways = [
-    client.put.bind(client),
-    ...nodes.map(
-      (node): typeof client.put =>
-        (key, options) =>
-          node.put(key, { ...options, user })
-    )
+    (key: string, options: Options) => client.put(key, options),
+    ...nodes.map((node) => (key: string, options: Options) => node.put(key, { ...options, user }))
   ]
   for (const [at, put] of ways.entries()) {
     const key = `numbers ${at}`
