@@ -64,7 +64,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       const { client, seen, reaches } = await watched(t, () => jwt)
       jwt = await idp.sign('bo')
       await client.ordered.get('other')
-      await node.put(t.name, { value: 0 })
+      await node.put(t.name, { value: 0, update: true })
       await reaches([BO, null, 1])
       assert.ok(!seen.some((state) => isDeepStrictEqual(state, [ANN, null, 1])))
     }),
@@ -81,7 +81,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       const { seen, reaches } = await watched(t, () => jwt ?? Promise.reject(new Error('login required')))
       jwt = undefined
       await reaches('JWT_UNAVAILABLE')
-      await node.put(t.name, { value: 0 })
+      await node.put(t.name, { value: 0, update: true })
       jwt = await idp.sign('bo')
       await reaches([BO, null, 1])
       assert.deepEqual(seen.filter(Array.isArray), [
@@ -114,7 +114,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       )
       const { seen, reaches } = collect(client.watch(t.name))
       await until(() => seen.includes('JWT_EXPIRED'))
-      await node.put(t.name, { value: 0 })
+      await node.put(t.name, { value: 0, update: true })
       await reaches([ANN, null, 1])
       assert.ok(seen.includes('JWT_UNAVAILABLE'))
     }),

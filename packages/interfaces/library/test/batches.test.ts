@@ -6,7 +6,7 @@ import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
 import { evaluateBatch } from '../src/driver/handlers/evaluate.ts'
 
-const SOURCE = `let calls = 0
+const SOURCE = `globalThis.calls = 0
 export default {
   async onGet ({ id, payload }) {
     this.log.push(id)

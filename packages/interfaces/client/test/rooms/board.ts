@@ -7,7 +7,7 @@ export default class Board extends Room<{ said: { by: string | null; what: unkno
 
   onJoin(_: Connection, name?: string) {
     if (name === 'eve') throw new Refusal('BUSY', 'not you')
-    return name
+    return name ?? true
   }
 
   onLeave({ id }: Connection, reason: string) {
