@@ -1,6 +1,7 @@
 // Tests what a put does with what it finds: a put of code only creates, and a value reaches an object with code only as an update.
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
+import { createUser } from '@halley/client'
 import { createOperatorKey, proveOwner, signCode } from 'halley'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
@@ -88,13 +89,20 @@ for (const isOrdered of [false, true])
       assert.deepEqual(await read(key), { n: 2, puts: 1 })
     })
 
-    test('only the creator may repeat a put with a value or as a user', async () => {
+    test('only the creator may repeat a put with a value', async () => {
       const creation = { code: COUNTER, value: { n: 1 } }
-      const key = await created(creation)
-      await assert.rejects(there.put(key, creation), OTHER_CREATOR)
-      const asAnn = (at: number) => inSpace(network.nodes[at]!.as('ann'))
-      await assert.rejects(asAnn(1).put(key, { code: COUNTER }), OTHER_CREATOR)
-      assert.deepEqual((await asAnn(0).put(key, { code: COUNTER })).versions, [])
+      await assert.rejects(there.put(await created(creation), creation), OTHER_CREATOR)
+    })
+
+    test('a user may repeat only her own put, through any node', async () => {
+      const [mine, theirs] = [
+        { code: COUNTER, user: await createUser() },
+        { code: COUNTER, user: await createUser() }
+      ]
+      const key = await created(mine)
+      assert.deepEqual((await there.put(key, mine)).versions, [])
+      await assert.rejects(here.put(key, theirs), OTHER_VALUE)
+      await assert.rejects(here.put(await created({ code: COUNTER }), mine), OTHER_VALUE)
     })
 
     test('a put with an owner repeats only a put with that owner', async () => {

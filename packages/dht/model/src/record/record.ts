@@ -95,7 +95,7 @@ export interface Content extends Extensible {
   readonly predecessors?: Predecessors
   /** With a history: when its first ancestor was written, if that is known. Only `applyEdits` sets it. */
   readonly createdAt?: Millis
-  /** A digest of the value that the object was put with, beside its code. It tells a repeated put from another one. */
+  /** A digest of the value and the user that the object's code was put with. It tells a repeated put from another one. */
   readonly initial?: string
 }
 

@@ -61,7 +61,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   if (outcome.decision === 'refuse') return refused('onPut')
 
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  const version = { ...newVersion(facts, outcome.state, outcome), ...initialOf(request) }
+  const version = { ...newVersion(facts, outcome.state, outcome), ...initialOf(facts) }
   return commitPut(facts, [{ supersedes, content: asCreated(facts, version) }], local)
 }
 

@@ -1,17 +1,21 @@
 // Decides a put of code at a key that is taken. Such a put never writes, because only a deploy changes code.
 //
 // It succeeds if the object has this code already, so that a program can put its object whenever it starts. But success must not hide that
-// a part of the put was dropped. So a value has to be the one that the object was created with, and only the creator may bring a value, a
-// user or an owner: otherwise an author would take a stranger's object for the one that she has described.
-import { defined, type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
+// a part of the put was dropped. So a value or a user has to be what the object was created with, and an owner has to be its own: otherwise an
+// author would take a stranger's object for the one that she has described. Only the creator may bring a value, which may be a guess at a secret.
+import { type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
 import { isCreator } from '../creator.ts'
 import { notOwner } from '../owners.ts'
 import { decidingVersions } from '../rivals.ts'
 import { contextOnly, type EventFacts, type Step } from '../step.ts'
 
-/** What a new object keeps of the value that it is put with. */
-export function initialOf({ value }: PutRequest): Pick<Sibling, 'initial'> {
-  return defined({ initial: value && sha256(value).slice(0, INITIAL_DIGITS) })
+/** What a new object keeps of the value and the user that it is put with. */
+export function initialOf({
+  request: { value },
+  caller: { user }
+}: EventFacts<PutRequest>): Pick<Sibling, 'initial'> {
+  if (value === undefined && user === undefined) return {}
+  return { initial: sha256(JSON.stringify([value && sha256(value), user])).slice(0, INITIAL_DIGITS) }
 }
 
 export function repeatedPutStep(facts: EventFacts<PutRequest>): Step {
@@ -32,9 +36,9 @@ export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | unde
   if (!isSameCode) return ownership ? notOwner(ownership, 'change the code, by a deploy') : OVER_CODE
   if (claim !== undefined && (claim.key !== ownership?.key || claim.handTo !== ownership.handTo))
     return OF_ANOTHER_CREATOR
-  if ((value ?? facts.caller.user) !== undefined && !isCreator(facts, version, versions))
-    return OF_ANOTHER_CREATOR
-  if (value !== undefined && initialOf(facts.request).initial !== version.initial) return OTHER_VALUE
+  if (value !== undefined && !isCreator(facts, version, versions)) return OF_ANOTHER_CREATOR
+  const { initial = version.initial } = initialOf(facts)
+  if (initial !== version.initial) return OTHER_VALUE
   return undefined
 }
 
@@ -52,11 +56,11 @@ const OVER_CODE: Failure = {
 const OF_ANOTHER_CREATOR: Failure = {
   code: 'REFUSED',
   message:
-    'the key holds an object with this code, but another node or key has created it, so the value or the user of this put would be dropped. To send a value, put it without code and with "update: true". To remain an object\'s creator after a restart, give it an owner, or give your node a data folder'
+    'the key holds an object with this code, but another node or key has created it, so the value or the owner of this put would be dropped. To send a value, put it without code and with "update: true". To remain an object\'s creator after a restart, give it an owner, or give your node a data folder'
 }
 
 const OTHER_VALUE: Failure = {
   code: 'REFUSED',
   message:
-    'the key holds an object with this code, which was not created with this value. To give the value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
+    'the key holds an object with this code, which was not created with this value, or not by this user. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
 }
