@@ -98,8 +98,7 @@ async function checkTimerFailures(network: Stored<Open>): Promise<void> {
     return Object.fromEntries(versions.at(-1)!.timerFailures.map((one) => [one.timer, one]))
   }
   const { message, ...shown } = expected.failure
-  const ofOwner = () =>
-    failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
+  const ofOwner = () => failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
   const { once, often } = await ofOwner()
   assert.deepEqual(once, { ...shown, message: once!.message })
   assert.match(once!.message, new RegExp(message))

@@ -106,8 +106,8 @@ test('a signed put keeps the numbers of the quorum that it does not name', async
   const client = connected(t, { nodes: urls, user })
   type Options = { value: number; n?: number; r?: number; w: number }
   const ways = [
-    (key: string, options: Options) => client.put(key, options),
-    ...nodes.map((node) => (key: string, options: Options) => node.put(key, { ...options, user }))
+    (key: string, options: Options) => client.put<number>(key, options),
+    ...nodes.map((node) => (key: string, options: Options) => node.put<number>(key, { ...options, user }))
   ]
   for (const [at, put] of ways.entries()) {
     const key = `numbers ${at}`

@@ -64,7 +64,7 @@ test('a put is answered with the versions that are there', () => {
         response = effect.message.response
     }
   }
-  const request = { op: 'put', key: 'k', value: encodeValue('y') } as const
+  const request = { op: 'put', key: 'k', value: encodeValue('y'), context: {} } as const
   feed({
     type: 'message.received',
     from: 'B',

@@ -67,7 +67,7 @@ class Leaver {
 it('a node that coordinates a write is not gone before the write is over', () => {
   const leaver = new Leaver()
   const key = leaver.keyOf('A')
-  const request = { op: 'put', key, value: encodeValue('y') } as const
+  const request = { op: 'put', key, value: encodeValue('y'), context: {} } as const
   const handedOver = { type: 'request', id: 1, request, caller: { id: 'B' } } as const
   leaver.feed({ type: 'message.received', from: 'B', message: handedOver })
   assert.equal(leaver.heard('storage.load').length, 1)

@@ -56,7 +56,7 @@ test('single objects and classes', async (t) => {
     const refusing = (kind: string) =>
       classCode(`import { Refusal } from 'halley-dht/object'
         export default ${kind} { onPut() { throw new Refusal('LOW', 'too low') }${kind && '; read() {}'} }`)
-    await assert.rejects(node.put('k', { code: await refusing('') }), /LOW.*too low/)
+    await assert.rejects(node.put('k', { code: await refusing('') }), { code: 'LOW', message: 'too low' })
     await node.classes.deploy('picky', { code: await refusing('class') })
     await assert.rejects(node.classes.call('picky', '1', 'read'), { code: 'LOW', message: 'too low' })
   })

@@ -1,6 +1,7 @@
 // How many round trips between nodes a request waits for. Where nodes are far apart, nothing else matters.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { encodeContext } from '@halley/model'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
 
 const ONE_WAY_MS = 50
@@ -29,18 +30,19 @@ async function trips(request: (node: TestNode, key: string) => Promise<unknown>,
 const get = (node: TestNode, key: string) => node.get(key)
 let puts = 0
 
+/** The context of a get that found nothing. */
+const emptyContext = (key: string) => encodeContext(key, {})
+const putAfterGet = (node: TestNode) =>
+  node.put(`new${puts}`, { value: 1, context: emptyContext(`new${puts++}`) })
+
 describe('between nodes that are far apart', () => {
   for (const [what, expected, request, code] of [
     ['a get of a value', [1, 1], get, undefined],
     ['a get whose handler only answers', [1, 1], get, ANSWERING],
     ['a get that changes `local`', [1, 2], get, COUNTING_HERE],
     ['a get that changes the object', [2, 3], get, COUNTING],
-    [
-      'a put that creates an object',
-      [2, 3],
-      (node: TestNode) => node.put(`new${puts++}`, { value: 1 }),
-      undefined
-    ]
+    ['a put with a context that creates a value', [2, 3], putAfterGet, undefined],
+    ['a put without one', [2, 4], (node: TestNode) => node.put(`new${puts++}`, { value: 1 }), undefined]
   ] as const) {
     it(`${what} takes ${expected[0]} to ${expected[1]} round trips`, async () => {
       assert.deepEqual(await trips(request, code), expected)

@@ -102,7 +102,8 @@ for (const isOrdered of [false, true]) {
   test(`${space}: a retry with a fresh JWT gets the first answer, and another user does not`, async () => {
     const key = await created('retried')
     const put = async (name: string, sub: string) =>
-      (await at(name).put(key, { value: 0, update: true, idempotencyKey: 'same', jwt: await idp.sign(sub) })).value
+      (await at(name).put(key, { value: 0, update: true, idempotencyKey: 'same', jwt: await idp.sign(sub) }))
+        .value
     assert.deepEqual(
       [await put('a', 'ann'), await put('b', 'ann'), await put('c', 'bo')],
       [

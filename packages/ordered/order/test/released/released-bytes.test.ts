@@ -55,21 +55,26 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, plain(field)]))
 }
 
+/** A flag of a put's response that is now ignored, and so not written again. */
+const UNUSED = 'codeKept'
+
 const samples = readFileSync(new URL('released-bytes.jsonl', import.meta.url), 'utf8')
   .trim()
   .split('\n')
   .map((line) => {
-    const { name, hex, value } = JSON.parse(line) as { name: string; hex: string; value: unknown }
+    const { name, hex, value } = JSON.parse(line, (field, given) =>
+      field === UNUSED ? undefined : given
+    ) as { name: string; hex: string; value: unknown }
     const [folder = '', record = ''] = name.split(' ')
     const format: Format<unknown> = RECORDS[folder]?.[record] ?? MESSAGE
-    return { name, bytes: Buffer.from(hex, 'hex'), value, format }
+    return { name, bytes: Buffer.from(hex, 'hex'), value, format, hasUnused: line.includes(UNUSED) }
   })
 
 test('the bytes of 0.3.0 are read as the same values, and written as the same bytes', () => {
-  for (const { name, bytes, value, format } of samples) {
+  for (const { name, bytes, value, format, hasUnused } of samples) {
     const read = format.decode(bytes)
     assert.deepEqual(plain(read), value, name)
-    assert.equal(toHex(format.encode(read)), toHex(bytes), name)
+    if (!hasUnused) assert.equal(toHex(format.encode(read)), toHex(bytes), name)
   }
 })
 
