@@ -7,10 +7,9 @@ import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/ty
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { nameOf } from '../syntax/scopes.ts'
-import { childrenOf, descendantsOf, fieldOf, keyOf, withoutTypes } from '../syntax/tree.ts'
+import { childrenOf, descendantsOf, fieldOf, keyOf, PRIVATE_KEY, withoutTypes } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 
-const KEY = '__private_'
 const DECLARE = '__declarePrivate'
 const IMPORT = `\nimport { declarePrivate as ${DECLARE} } from 'halley:guest/privates.js'`
 
@@ -115,10 +114,12 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     // Without a semicolon, a computed key would continue the field on the line before.
     for (const { start } of members) text.appendLeft(start ?? 0, ';')
     const fields = members.filter(({ type }) => type === 'ClassPrivateProperty').map(({ key }) => key.id.name)
-    const keys = [...names].map((name) => `${KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`)
+    const keys = [...names].map(
+      (name) => `${PRIVATE_KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`
+    )
     text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
     // The sandbox knows by a real private field that it must not store another instance of this class inside the state.
-    if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${KEY};`)
+    if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${PRIVATE_KEY};`)
   }
   for (const text of edits.values()) text.append(IMPORT)
   return edits
@@ -134,7 +135,7 @@ function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void
   for (const child of childrenOf(node)) {
     if (child.type === 'PrivateName' && names.has(child.id.name)) {
       const [start, end] = [child.start ?? 0, child.end ?? 0]
-      const key = KEY + child.id.name
+      const key = PRIVATE_KEY + child.id.name
       const isAccess = node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
       text.update(start, end, node.type === 'BinaryExpression' ? key : `[${key}]`)
       const dot = text.original.lastIndexOf('.', start)

@@ -7,6 +7,9 @@ export function parseOutput(code: string): Node {
   return parse(code, { sourceType: 'module', attachComment: false, errorRecovery: true }).program
 }
 
+/** A bundle has `this[__private_a]` for `this.#a` (../classes/fields.ts). */
+export const PRIVATE_KEY = '__private_'
+
 /** The name of a member, with `#` if it is private. Undefined if it is computed. */
 export function keyOf(member: {
   readonly key: Node
@@ -15,7 +18,9 @@ export function keyOf(member: {
   const { key, computed } = member
   if (key.type === 'PrivateName') return `#${key.id.name}`
   if (key.type === 'StringLiteral') return key.value
-  return key.type === 'Identifier' && computed !== true ? key.name : undefined
+  if (key.type !== 'Identifier') return undefined
+  if (computed !== true) return key.name
+  return key.name.startsWith(PRIVATE_KEY) ? key.name.replace(PRIVATE_KEY, '#') : undefined
 }
 
 /** The name in `this.name`. */
