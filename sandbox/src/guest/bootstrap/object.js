@@ -48,12 +48,14 @@ export let nodeIP
 // same name fail, and `this` refuses `__proto__`.
 const READ_ONLY = { __proto__: null, writable: false }
 const setProto = /** @type {Function} */ (getOwnPropertyDescriptor(objectPrototype, '__proto__')?.set)
-tryToDefine(objectPrototype, '__proto__', {
-  set(prototype) {
+const guarded = {
+  /** @param {unknown} prototype */
+  set ['__proto__'](prototype) {
     if (this === self) throw new Failure('__proto__ cannot be the name of a field', 'VALUE_INVALID')
     apply(setProto, this, [prototype])
   }
-})
+}
+tryToDefine(objectPrototype, '__proto__', { set: getOwnPropertyDescriptor(guarded, '__proto__')?.set })
 
 /** @param {Fields} prototype of a class */
 const protectMethods = (prototype) => {
