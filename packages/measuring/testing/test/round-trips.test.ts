@@ -28,12 +28,15 @@ async function trips(request: (node: TestNode, key: string) => Promise<unknown>,
 }
 
 const get = (node: TestNode, key: string) => node.get(key)
-let puts = 0
 
-/** The context of a get that found nothing. */
-const emptyContext = (key: string) => encodeContext(key, {})
-const putAfterGet = (node: TestNode) =>
-  node.put(`new${puts}`, { value: 1, context: emptyContext(`new${puts++}`) })
+/** Puts that each create a value. @param hasContext that of a get that found nothing */
+function creations(hasContext: boolean) {
+  let puts = 0
+  return (node: TestNode) => {
+    const key = `new${puts++}`
+    return node.put(key, { value: 1, ...(hasContext && { context: encodeContext(key, {}) }) })
+  }
+}
 
 describe('between nodes that are far apart', () => {
   for (const [what, expected, request, code] of [
@@ -41,8 +44,8 @@ describe('between nodes that are far apart', () => {
     ['a get whose handler only answers', [1, 1], get, ANSWERING],
     ['a get that changes `local`', [1, 2], get, COUNTING_HERE],
     ['a get that changes the object', [2, 3], get, COUNTING],
-    ['a put with a context that creates a value', [2, 3], putAfterGet, undefined],
-    ['a put without one', [2, 4], (node: TestNode) => node.put(`new${puts++}`, { value: 1 }), undefined]
+    ['a put with a context that creates a value', [2, 3], creations(true), undefined],
+    ['a put without one', [2, 4], creations(false), undefined]
   ] as const) {
     it(`${what} takes ${expected[0]} to ${expected[1]} round trips`, async () => {
       assert.deepEqual(await trips(request, code), expected)
