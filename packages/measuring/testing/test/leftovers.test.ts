@@ -33,8 +33,10 @@ for (const kind of ['always-writable', 'ordered'])
     assert.deepEqual(copied, { name: 'old', title: 'new', a: 1, copy: 'old' })
     const fromDeclared = await stateAfter(object('this.a = previous.title', 'a: 2,'))
     assert.deepEqual(fromDeclared, { name: 'old', title: 'new', a: 'new', copy: 'old' })
+    const unnamed = await stateAfter(object(`this.a = 'old'`, 'a: 2,'))
+    assert.deepEqual(unnamed, { name: 'old', title: 'new', a: 'old', copy: 'old' })
     const moved = await stateAfter(object(`${RENAME}; delete this.name; delete this.copy`, 'a: 2,'))
-    assert.deepEqual(moved, { title: 'old', a: 'new' })
+    assert.deepEqual(moved, { title: 'old', a: 'old' })
   })
 
 test('nor an instance of a class', async (t) => {

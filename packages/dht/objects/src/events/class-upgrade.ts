@@ -84,7 +84,9 @@ export function nextUpgradeRun(
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
-  const checked = isRepeated ? unlessReverting(version, upgrade, plan.fields) : upgrade
+  const checked = isRepeated
+    ? unlessReverting(version, upgrade, { declared: plan.fields, source: fields.upgradeSource ?? '' })
+    : upgrade
   return ended(withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked), 2)
 }
 

@@ -81,7 +81,10 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     if ('next' in upgraded) return upgraded.next
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated
-      ? unlessReverting(version, upgraded.outcome, Object.keys(propertiesOf(loaded) ?? {}))
+      ? unlessReverting(version, upgraded.outcome, {
+          declared: Object.keys(propertiesOf(loaded) ?? {}),
+          source: code.source
+        })
       : upgraded.outcome
     const outcome = withUpgradedFields(facts.key, version, checked)
     if (!outcome.ok) return failDeploy(outcome)

@@ -6,19 +6,20 @@ import { propertiesOf } from '../step.ts'
 
 /**
  * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten a field with the value of a leftover: a field
- * that the new code neither declares nor deletes.
+ * that the new code names, but neither declares nor deletes.
  */
 export function unlessReverting(
   previous: Pick<Content, 'state'>,
   outcome: Outcome,
-  declared: readonly string[]
+  { declared, source }: { readonly declared: readonly string[]; readonly source: string }
 ): Outcome {
   if (!outcome.ok || outcome.decision === 'refuse') return outcome
   const [before, after] = [fieldsOf(previous), fieldsOf(outcome)]
   const isDeclared = new Set(declared)
+  const words = new Set(source.match(/#?[\p{ID_Continue}$]+/gu))
   const leftovers = new Map<string, string>()
   for (const [name, value] of before)
-    if (!isDeclared.has(name) && after.get(name) === value) leftovers.set(value, name)
+    if (words.has(name) && !isDeclared.has(name) && after.get(name) === value) leftovers.set(value, name)
   for (const [name, value] of after) {
     const leftover = leftovers.get(value)
     if (leftover === undefined || (before.get(name) ?? value) === value) continue

@@ -31,6 +31,8 @@ export interface ClassFields {
   readonly setters?: readonly string[]
   /** Whether the author has written an onUpgrade or a migration. */
   readonly hasOnUpgrade?: boolean
+  /** The beginning of that onUpgrade's text (leftovers.ts). */
+  readonly upgradeSource?: string
   /** Why the trial yielded no initial values, if it failed. */
   readonly failure?: string
 }
@@ -56,7 +58,7 @@ export type UpgradePlan = {
 /** Undefined if the reply is not that of a trial. */
 export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | undefined {
   const given = { ...(reply && (decodeValue(reply, 'the reply') as object)) } as ClassFields
-  const { valued, empty, optional, setters = [], hasOnUpgrade, failure } = given
+  const { valued, empty, optional, setters = [], hasOnUpgrade, upgradeSource, failure } = given
   const isNames = (list: unknown): boolean =>
     Array.isArray(list) && list.every((name) => typeof name === 'string')
   if (![valued, empty, optional, setters].every(isNames)) return undefined
@@ -66,6 +68,7 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
     optional,
     setters,
     hasOnUpgrade: hasOnUpgrade === true,
+    ...(typeof upgradeSource === 'string' && { upgradeSource }),
     ...(typeof failure === 'string' ? { failure } : {})
   }
 }

@@ -93,7 +93,8 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
     for (const name of Object.getOwnPropertyNames(at)) if (classMember(Class, name)?.set) setters.push(name)
   const hasOnUpgrade = !!(Class.prototype.onUpgrade ?? migrationHooksOf(Class).adapt)
-  globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade, failure })
+  const upgradeSource = Class.prototype.onUpgrade?.toString().slice(0, 8_192).toWellFormed()
+  globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade, upgradeSource, failure })
 }
 
 /**
