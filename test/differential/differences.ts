@@ -10,7 +10,6 @@ export const DIFFERENCES = [
   'types',
   'errors',
   'module',
-  'privates',
   'creation',
   'deploy'
 ] as const
@@ -55,4 +54,4 @@ export function copyOf(value: unknown, use: Use, depth = 0): unknown {
 }
 
 /** The classes whose instances a method may keep or pass, as plain objects. */
-const CONVERTED = ['Point', 'Money', 'Secret']
+const CONVERTED = ['Point', 'Money']

@@ -67,6 +67,10 @@ export class Reference {
     try {
       const result = await this.#run(method, this.#checked(args, parameters))
       const [state, value] = [this.#copy(this.#state(), 'made') as State, this.#copy(result, 'made')]
+      if (this.#loaded.Class.resetModule()) {
+        this.excused.add('module')
+        throw new Refused('VALUE_INVALID')
+      }
       this.#write(state)
       if (value === undefined) this.excused.add('result')
       const { logs, messages, webhooks } = effects
@@ -78,16 +82,13 @@ export class Reference {
       this.#rows = rows
       return { outcome: this.#errorOf(error), logs: effects.logs, messages: [], webhooks: [] }
     } finally {
-      if (this.#loaded.Class.resetModule()) this.excused.add('module')
+      this.#loaded.Class.resetModule()
     }
   }
 
   /** What `dump()` returns. */
   dump(): unknown {
-    const dump = copyOf(this.#instance.dump!(), 'made') as { own: string[] }
-    const own = Object.keys(copyOf(this.#state(), 'made') as State).sort()
-    if (own.length > dump.own.length) this.excused.add('privates')
-    return { ...dump, own }
+    return copyOf(this.#instance.dump!(), 'made')
   }
 
   /** Follows docs/build/deploying.md. */

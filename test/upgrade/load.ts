@@ -105,6 +105,7 @@ const planners: Worker = async (clients, name, pace) => {
     const promise = (what: string, holds: (planner: Planner) => boolean): void =>
       clients.promise(key, what, (seen) => (seen as readonly Planner[]).some(holds))
     const body = { code: padded(plannerCode(step)) }
+    // Upgraded nodes refuse this unless it comes through the object's creator, which the retries reach.
     const deployed = await clients.ask({ method: 'POST', path: `${key}/code`, body })
     if (deployed !== undefined) promise(`edition ${step}`, ({ edition }) => edition >= step)
     const planned = await clients.ask({ method: 'GET', path: `${key}?payload=${step}` })
@@ -141,8 +142,9 @@ const deletions: Worker = async (clients, name, pace) => {
     const put = await clients.ask({ method: 'PUT', path: key, body: { value: count } })
     await pace.pause(200)
     if (put === undefined) continue
-    const deleted = await clients.ask({ method: 'DELETE', path: key, context: put.context, fine: [404] })
+    const deleted = await clients.ask({ method: 'DELETE', path: key, context: put.context, fine: [404, 409] })
     // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be unreachable for now.
+    // CONFLICT means that the context covers none of the versions, as after such a retry.
     const gone = put.body.versions ?? []
     if (deleted?.status === 200)
       clients.promise(

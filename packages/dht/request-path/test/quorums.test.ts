@@ -62,7 +62,7 @@ describe('code with more handlers than a record may name', () => {
 describe('the quorum of a caller’s node', () => {
   const put = (quorum: Quorum): Cluster => {
     const cluster = new Cluster('ABCDEF', { replicasAtMost: 4 })
-    const request = { op: 'put', key: 'k', value: encodeValue('x') } as const
+    const request = { op: 'put', key: 'k', value: encodeValue('x'), context: {} } as const
     cluster.forge('F', 'A', { type: 'request', id: 1, request, caller: { id: 'F', quorum } })
     cluster.rest(100)
     return cluster

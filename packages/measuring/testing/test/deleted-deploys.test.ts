@@ -160,13 +160,13 @@ describe('before the surviving write is upgraded', () => {
     assert.deepEqual(await k.answers(), ['v2 b'])
   })
 
-  test('a put that drops the tombstone does not bring the old code back', async () => {
+  test('an update does not bring the old code back', async () => {
     await using k = await split(false, {})
-    await k.deploy(`export default { onGet() { return 'v2 ' + this.marks } }`)
+    await k.deploy(code(2))
     await k.remove()
     await k.meet()
-    await k.right.put('k', { value: 'beside' })
-    assert.deepEqual((await k.answers()).sort(), ['beside', 'v2 b'])
+    await k.right.put('k', { value: { mark: 'c' }, update: true })
+    assert.deepEqual(await k.answers(), ['v2 b c'])
   })
 })
 

@@ -17,7 +17,11 @@ test('each surprising edit has its warning, and an ordinary one has none', async
     ['n = 1; a() {}', [], /^$/],
     ['n = 1; m = 2; a() {} b() {} private c() {}', ['b'], /^$/],
     ['n = 1; a() {} private b() {}', [], /^clients can no longer call b; [^\n]*$/],
-    ['n = 1; a() {} onUpgrade({ n, ...rest }) { return rest }', [], /^onUpgrade leaves .* field n; [^\n]*$/],
+    [
+      'n = 1; a() {} onUpgrade() { Reflect.deleteProperty(this, "n") }',
+      [],
+      /^onUpgrade leaves .* field n; [^\n]*$/
+    ],
     ['n = 1; a() {} note?: string = "x"', [], /^existing instances get .* optional field note; [^\n]*$/],
     ['count = 1; a() {} onUpgrade() { delete this.n }', [], /^onUpgrade deletes the field n, [^\n]*$/],
     [

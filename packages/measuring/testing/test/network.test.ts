@@ -194,8 +194,7 @@ describe('test network: trouble', () => {
       node!.pause(30_000)
       await other!.put('k', { value: 2 })
       await advance('1m')
-      const values = (await node!.get('k')).siblings?.map(({ value }) => value)
-      assert.deepEqual(values?.toSorted(), [1, 2])
+      assert.equal((await node!.get('k')).value, 2)
     }))
 
   it('an isolated node cannot reach a quorum until the partition ends', () =>
