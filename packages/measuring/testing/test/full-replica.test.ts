@@ -23,7 +23,7 @@ test('a full replica takes updates and ticks of the same size', async () => {
   const copyOf = (key: string) => network.replicas(key).find((replica) => replica.node === small.id)
   const held = keys.filter((key) => copyOf(key) !== undefined)
   assert.ok(held.length > 5 && held.length < keys.length, `it holds ${held.length}`)
-  for (const key of held) await node.put(key, { value: 1 })
+  for (const key of held) await node.put(key, { value: 1, update: true })
   await network.advance('6m')
   for (const key of held)
     assert.deepEqual(

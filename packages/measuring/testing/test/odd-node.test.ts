@@ -68,17 +68,23 @@ test('a leader that allows few instructions hands over for a timer', async () =>
 })
 
 test('a home that allows few instructions leaves timers and merges to the next', async () => {
-  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 0 })
+  await using network = await createTestNetwork({ nodes: 3, n: 4, r: 1, w: 1, open: true, probationMs: 0 })
   const [a, b] = [network.nodes[0]!, network.nodes[1]!]
   await network.join({ limits: { instructions: 2_000 } })
   const code = `export default {
     work () { let done = 0; while (done < 1000) done++; return done },
     onPut () { comet.setTimer('work', { every: '30s' }) },
+    onUpdate (by) { this.by = by },
     onTimer () { this.ticked = this.work() },
     onMerge () { this.merged = this.work() },
     onGet () { return [this.ticked, this.merged] }
   }`
-  for (const key of KEYS) for (const node of [a, b]) await node.put(key, { code, value: { by: node.id } })
+  for (const key of KEYS) await a.put(key, { code })
+  await network.advance('1s')
+  network.partition([a])
+  await network.advance('20s')
+  for (const key of KEYS) for (const node of [a, b]) await node.put(key, { value: node.id, update: true })
+  network.heal()
   await network.advance('1m')
   for (const key of KEYS) assert.deepEqual((await a.get(key)).value, [1000, 1000], key)
 })

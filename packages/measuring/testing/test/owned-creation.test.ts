@@ -38,7 +38,9 @@ test("a user can sign an owner's put, and its other guards keep their errors", a
   const pinned = { ...creation, pin: 'a'.repeat(64) }
   await assert.rejects(node.put('k', pinned), { code: 'PIN_MISMATCH' })
   await assert.rejects(node.put('k', { ...pinned, ifAbsent: true }), { code: 'PRECONDITION_FAILED' })
-  await assert.rejects(node.put('k', { ...creation, ifMatch: '*' }), { code: 'PRECONDITION_FAILED' })
+  await assert.rejects(node.put('k', { ...creation, value: { holder: 'ben' }, ifMatch: '*' }), {
+    code: 'PRECONDITION_FAILED'
+  })
   const ownedBy = createOperatorKey().publicKey
   await assert.rejects(node.put('k', { ...creation, ownedBy }), { code: 'OWNER_MISMATCH' })
 })
@@ -49,7 +51,9 @@ test("only one of two owner's puts succeeds, even if one of them cannot reach th
   network.cut(visitors[0]!, network.nodes[0]!)
   await network.advance('20s')
   for (let key = 0; key < 20; key++) {
-    const puts = await Promise.allSettled(visitors.map((node) => node.put(`k${key}`, creation)))
+    const puts = await Promise.allSettled(
+      visitors.map((node) => node.put(`k${key}`, { ...creation, value: { holder: node.id } }))
+    )
     const outcomes = puts.map((put) => (put.status === 'fulfilled' ? 'created' : put.reason.code))
     assert.deepEqual(outcomes.sort(), ['PRECONDITION_FAILED', 'created'])
   }

@@ -21,11 +21,11 @@ async function shop(t: TestContext, prices: string): Promise<{ main: string; par
 test('try runs an object that imports a file, and warns at the line in that file', async (t) => {
   const { main, part } = await shop(
     t,
-    'let calls = 0\nexport const gross = (net) => {\n  calls++\n  return net * 2\n}'
+    '\nexport const gross = (net) => {\n  if (net < 0) comet.deleteSlef()\n  return net * 2\n}'
   )
   const { out } = await captured('try', main)
   assert.match(out, /4,?242/)
-  assert.ok(out.includes(`${part}:3:3: a handler changes calls`), out)
+  assert.ok(out.includes(`${part}:3:`) && out.includes('deleteSlef'), out)
 })
 
 test('an error names the imported file, once', async (t) => {
@@ -35,11 +35,11 @@ test('an error names the imported file, once', async (t) => {
   assert.match(err, /onGet threw Error: no \(HANDLER_THREW\)$/)
 })
 
-test('a class that keeps data in a static field is warned of', async (t) => {
+test('a class that keeps data in a static field fails', async (t) => {
   const file = join(temporaryFolder(t), 'tally.ts')
   await writeFile(file, 'export default class Tally {\n  static n = 0\n  add() { return Tally.n++ }\n}')
-  const { out } = await captured('try', file, '--payload', '["add"]')
-  assert.match(out, /tally\.ts:3:\d+: a handler changes \w*Tally/)
+  const { err } = await captured('try', file, '--payload', '["add"]')
+  assert.match(err, /the code changed `\w*Tally\.n`/)
 })
 
 test('the code is read again when an imported file is saved, or a missing one is created', async (t) => {

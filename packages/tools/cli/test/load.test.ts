@@ -17,7 +17,7 @@ import { startProxy } from './proxy.ts'
 const ACCOUNT = `import { Refusal } from 'halley-dht/object'
 export default class Account {
   amounts: number[] = []
-  book({ amount }: { amount: number }) {
+  book({ amount }: { id?: string; n?: number; amount: number }) {
     if (amount < 0) throw new Refusal('NEGATIVE', 'no debts')
     this.amounts.push(amount)
   }

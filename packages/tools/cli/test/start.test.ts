@@ -172,7 +172,7 @@ test('a node with tokens serves commands that give one, and reads them from its 
   )
   for (const token of ['first', ' second\n', `@${tokens}`])
     assert.equal((await captured('put', 'k', '--value', '1', ...at, '--token', token)).code, 0, token)
-  assert.equal((await captured('logs', 'k', ...at, '--token', 'first')).code, 0)
+  assert.equal((await captured('get', 'k', ...at, '--token', 'first')).code, 0)
   assert.match((await captured('status', ...at, '--token', 'second')).err, /\(ADMIN_ONLY\)$/)
   assert.equal((await captured('status', '--node', httpAdmin, '--token', 'second')).code, 0)
   assert.match(
