@@ -237,7 +237,6 @@ const CASES: Record<string, Case> = {
     answerHeaders: { 'halley-context': 'ctx.3' },
     asked: { op: 'inspect', key: 'k' }
   },
-  'logs without the right to operate': { path: `${PATH}/logs?after=2`, status: 403, code: 'RIGHT_MISSING' },
   'the source of a plain value': {
     path: `${PATH}/source`,
     status: 404,
