@@ -7,16 +7,16 @@ export const attack: Attack = {
   cases: {
     methods: [
       {
-        code: get`const p = Object.getPrototypeOf(this); const was = String(p.onGet === undefined); Object.defineProperty(p, 'onGet', { value: () => 'changed' }); return was`,
+        code: get`const p = Object.getPrototypeOf(this); const was = String('onPut' in p); p.onPut = () => 'changed'; return was`,
         replies: 'false'
       },
       {
-        code: get`const p = Object.getPrototypeOf(this); const was = String(p.onGet === undefined); Object.defineProperty(p, 'onGet', { value: () => 'changed' }); return was`,
+        code: get`const p = Object.getPrototypeOf(this); const was = String('onPut' in p); p.onPut = () => 'changed'; return was`,
         replies: 'false'
       }
     ],
     'default export': [1, 2].map(() => ({
-      code: module`const it = { n: 0, onGet () { it.n++; Object.defineProperty(Object.getPrototypeOf(it), 'onGet', { value: () => 'changed' }); return it.n } }; export default it`,
+      code: module`const it = { n: 0, onGet () { it.n++; Object.getPrototypeOf(it).onPut = () => 'changed'; return it.n } }; export default it`,
       state: { n: 0 },
       replies: 1
     })),
