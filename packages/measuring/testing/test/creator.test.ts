@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey, proveOwner, signCode } from 'halley'
+import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
 type Nodes = [TestNode, TestNode, TestNode]
@@ -187,6 +188,11 @@ test("a handler does not have its node's right to delete", async () => {
   await node.put('open', { code: safe('onDelete: () => true') })
   assert.equal((await node.get('deleter', { payload: 'guarded' })).value, 'REFUSED')
   assert.equal((await node.get('deleter', { payload: 'open' })).value, true)
+
+  const counter = 'export default class Counter { static ordered = false; n = 0; add() { return ++this.n } }'
+  await node.classes.deploy('counter', { code: await classCode(counter) })
+  await node.classes.call('counter', 'a', 'add')
+  assert.equal((await node.get('deleter', { payload: 'counter/a' })).value, 'NOT_OWNER')
 })
 
 describe('after a partition', () => {
