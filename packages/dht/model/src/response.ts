@@ -31,6 +31,15 @@ export interface Reply {
   /** The handler returned nothing, but can reply later, because the request had a capability. */
   readonly silent?: true
   readonly ownedBy?: string
+  /** The version is a sibling, but another one is the value: a later write without a context, or the object that outranks it. */
+  readonly yields?: true
+  /** The version conflicts with one that cannot reply, because its upgrade has failed. */
+  readonly isPartial?: true
+}
+
+/** Whether the replies have no one value. Otherwise it is that of the last. */
+export function isConflict(replies: readonly Reply[]): boolean {
+  return replies.some(({ yields, isPartial }, at) => isPartial || (!yields && at < replies.length - 1))
 }
 
 /** One version, as an operator sees it: without its state and its code. */

@@ -193,6 +193,8 @@ export interface Succeeded extends Costs {
   readonly isVoid?: true
   /** What such a run would have left in `local`. */
   readonly triedLocal?: EncodedValue
+  /** The code has crdt fields and no onMerge of its own, so nobody has decided what their types leave open. */
+  readonly isDefaultMerge?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */

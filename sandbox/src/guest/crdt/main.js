@@ -3,6 +3,7 @@
 //
 //   { type: 'crdt', declaration }   from each event that creates or upgrades the state
 //   { type: 'crdt', written }       from any other event that has written a watched part (watching.js)
+//   { type: 'crdt', isDefault }     from a merge, if the author has written no onMerge
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { aroundCopies, onLoaded, report } from '../host.js'
 import { constructField, crdtTypes, hasTypes, readField } from './types.js'
@@ -13,6 +14,9 @@ const CRDT_KEY = Symbol.for('halley.crdt')
 
 /** A handler of this name marks the code as having such fields (packages/dht/model/src/crdt/declaration.ts). */
 const CRDT_MARK = 'on(crdt)'
+
+/** The key of a compiled class's prototype. */
+const PROTOTYPE = Symbol.for('halley.prototype')
 
 const CREATING = ['onPut', 'onUpgrade']
 const WRITING = ['onUpdate', 'onGet', 'onTimer', 'onMessage', 'onAnswer']
@@ -61,6 +65,12 @@ const takeFields = (object) => {
   return fields
 }
 
+/** A class without an onMerge gets an empty one, which unlike a method is read-only (aso/src/guest/crdt.js). @param {Fields} object */
+const hasOwnMerge = (object) => {
+  const method = Object.getOwnPropertyDescriptor(object[PROTOTYPE] ?? {}, 'onMerge')
+  return object.onMerge !== undefined && method?.writable !== false
+}
+
 onLoaded((object) => {
   if (typeof object !== 'object' || object === null || !(hasTypes || CRDT_KEY in object)) return
   const fields = takeFields(object)
@@ -73,8 +83,7 @@ onLoaded((object) => {
   }
   // The host runs this one for an event that creates the state without a handler.
   object[CRDT_MARK] = () => report({ type: 'crdt', declaration })
-  // The node has merged the fields before onMerge runs, so there may be nothing left to do.
-  object.onMerge ??= () => {}
+  if (!hasOwnMerge(object)) object.onMerge = () => report({ type: 'crdt', isDefault: true })
   // Without an onGet, a node would reply with the stored state, which includes the bookkeeping.
   object.onGet ??= /** @this {Fields} */ function () {
     return this
