@@ -14,7 +14,7 @@ export interface PeerVersion {
 /** The previous release, which is the oldest that may be in a cluster with this one. */
 export const OLDEST_PEER: PeerVersion = { version: '0.9.0', forms: 41 }
 
-export const OWN_LEVEL: number = 41
+export const OWN_LEVEL: number = 42
 
 const UNANNOUNCED: PeerVersion = { version: 'of an unknown version', forms: 0 }
 

@@ -60,6 +60,11 @@ export interface Caller extends Extensible {
   readonly isInDoubt?: true
   /** The coordinators that have declined this retry, and have run none of its earlier attempts. Each names its last write of the object, if it can. */
   readonly cleared?: readonly (readonly [node: NodeId, lastWrite: string])[]
+  /**
+   * Tells a put apart from all other requests of the node `id`, if it has a context and no `attempt`.
+   * Such a put needs no permission, so two coordinators may both write it.
+   */
+  readonly serial?: string
 }
 
 /** One attempt at a request that has an id. */

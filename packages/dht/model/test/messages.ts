@@ -207,6 +207,20 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     }
   ],
   [
+    'what a get found among siblings',
+    {
+      ...{ type: 'response', id: 6 },
+      response: {
+        ...answered,
+        op: 'get',
+        replies: [
+          { value, dot: dot('a2'), yields: true },
+          { value, dot: dot('b1'), isPartial: true }
+        ]
+      }
+    }
+  ],
+  [
     'that a signature is nobody’s',
     { type: 'response', id: 8, response: { ...answered, op: 'put', dots: [], signed: false } }
   ],

@@ -34,6 +34,7 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
     const origin: Origin = new Origin({
       ...link,
       self: 'A',
+      boot: 0,
       traits: new KeyTraits(),
       limits: 'usual',
       took: () => {},

@@ -34,7 +34,8 @@ export const CALLER_FIELDS = new TaggedFields<Caller>({
   declined: { tag: 2, codec: text(16) },
   isInDoubt: { tag: 3, codec: PRESENCE },
   quorum: { tag: 4, codec: QUORUM },
-  cleared: { tag: 5, codec: list(pair(NODE, text(16)), CLEARED_NODES) }
+  cleared: { tag: 5, codec: list(pair(NODE, text(16)), CLEARED_NODES) },
+  serial: { tag: 6, codec: text(32) }
 })
 
 /**

@@ -147,13 +147,18 @@ function readUsage(from: Reader): Usage {
   }
 }
 
-const [SILENT, OWNED] = [1, 2]
+const [SILENT, OWNED, YIELDS, PARTIAL] = [1, 2, 4, 8]
 
-/** number of replies · for each: flags (silent, ownedBy) · dot · value · ownedBy */
+/** number of replies · for each: flags (silent, ownedBy, yields, isPartial) · dot · value · ownedBy */
 function writeReplies(to: Writer, replies: GetResponse['replies']): void {
   to.varint(replies.length)
-  for (const { value, dot, silent, ownedBy } of replies) {
-    to.byte((silent ? SILENT : 0) | (ownedBy === undefined ? 0 : OWNED))
+  for (const { value, dot, silent, ownedBy, yields, isPartial } of replies) {
+    to.byte(
+      (silent ? SILENT : 0) |
+        (ownedBy === undefined ? 0 : OWNED) |
+        (yields ? YIELDS : 0) |
+        (isPartial ? PARTIAL : 0)
+    )
     writeDot(to, dot)
     to.bytes(value)
     if (ownedBy !== undefined) OWNER_KEY.write(to, ownedBy)
@@ -165,9 +170,11 @@ function readReplies(from: Reader): Reply[] {
 }
 
 function readReply(from: Reader): Reply {
-  const flags = from.flags('the reply', SILENT | OWNED)
+  const flags = from.flags('the reply', SILENT | OWNED | YIELDS | PARTIAL)
   const reply: Mutable<Reply> = { dot: readDot(from), value: from.bytes('the value', PLAIN_VALUE_BYTES) }
   if (flags & SILENT) reply.silent = true
+  if (flags & YIELDS) reply.yields = true
+  if (flags & PARTIAL) reply.isPartial = true
   if (flags & OWNED) reply.ownedBy = OWNER_KEY.read(from, 'the owner')
   return reply
 }

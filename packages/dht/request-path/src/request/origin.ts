@@ -43,6 +43,8 @@ import { aged, BACKLOG_MS } from './receipts.ts'
 import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
 
 export interface OriginInit extends Pick<Parts, 'self' | 'traits' | 'limits' | 'now' | 'broken' | 'took'> {
+  /** Differs between the starts of this node. */
+  readonly boot: number
   readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'check' | 'expire'>
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
@@ -94,6 +96,7 @@ export class Origin {
   readonly #pinged = new Set<NodeId>()
   /** Requests that started before this time may have waited through a pause of this node. */
   #backlogUntil: Millis = Number.NEGATIVE_INFINITY
+  #serials = 0
 
   constructor(init: OriginInit) {
     const { self, options, traits, replication } = init
@@ -122,8 +125,9 @@ export class Origin {
   // ── locating ──
 
   /** A request begins. It is answered once, under the same `id`. */
-  start(id: number, request: ClientRequest, caller: Caller): void {
+  start(id: number, request: ClientRequest, given: Caller): void {
     const { now, options, replication } = this.#init
+    const caller = this.#withSerial(request, given)
     const until = now() + options.requestTimeoutMs
     const cancelTimeout = this.#deadlines.set(until, 'request times out', { id, what: 'timeout' })
     const wasJoining = this.#init.isJoining?.() === true
@@ -134,6 +138,13 @@ export class Origin {
       route.list = list
       if (route.state === 'locating') this.#tryNext(route)
     })
+  }
+
+  // Two coordinators may both write a put with a context. The serial shows that their versions are one request.
+  #withSerial(request: ClientRequest, caller: Caller): Caller {
+    const hasContext = request.op === 'put' && request.value !== undefined && request.context !== undefined
+    if (!hasContext || caller.attempt !== undefined) return caller
+    return { ...caller, serial: `${this.#init.boot.toString(36)} ${(this.#serials++).toString(36)}` }
   }
 
   // The get has no effect, so nobody has to recognize its retries.

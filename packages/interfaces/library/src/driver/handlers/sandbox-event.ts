@@ -45,6 +45,7 @@ const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
   'declined',
   'isInDoubt',
   'cleared',
+  'serial',
   'unknownFields'
 ])
 
