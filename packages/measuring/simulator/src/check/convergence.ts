@@ -85,10 +85,8 @@ export const merged: Checker = (story, plan) => {
   return plan.keys.flatMap(({ key, program }): Violation[] => {
     if (program === undefined || !MERGING.has(program) || lacksQuorum(story, plan, key)) return []
     if (story.live.some((node) => story.damages.has(`${node} ${key}`))) return []
-    const homes = homesOf(story, plan, key)
-    // Only homes merge without a read, and one with a wrong clock runs no handler.
-    if (homes.every((node) => story.clocks.mayBeWrong(node, story.healedAt))) return []
-    return homes.flatMap((node) => {
+    if (allHomesHaveWrongClocks(story, plan, key)) return []
+    return homesOf(story, plan, key).flatMap((node) => {
       const siblings = disks.get(key)?.get(node)?.siblings ?? []
       const states = countValues(siblings.filter(({ code }) => code !== undefined))
       if (states < 2) return []
@@ -98,11 +96,16 @@ export const merged: Checker = (story, plan) => {
   })
 }
 
+/** Then no home runs a handler (docs/build/timers.md, "Wrong clocks"). */
+function allHomesHaveWrongClocks(story: Story, plan: Plan, key: Key): boolean {
+  return homesOf(story, plan, key).every((node) => story.clocks.mayBeWrong(node, story.healedAt))
+}
+
 /**
  * Some objects end with a single version:
  *
- * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have hardly any budget, this is required only
- *   after a successful final read.
+ * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have
+ *   hardly any budget, or no home runs them, this is required only after a successful final read.
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. The exception is an object that
  *   was used before the members of a ring knew each other.
  */
@@ -118,8 +121,10 @@ export const single: Checker = function* (story, plan) {
 /** Whether the object has to end with a single version. */
 function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, plan: Plan): boolean {
   const operations = story.operations.filter(({ request }) => request.key === key)
-  if (program === 'cart' || program === 'ledger')
-    return !isScarce(plan) || operations.some((one) => one.phase === 'last look' && successOf(one))
+  if (program === 'cart' || program === 'ledger') {
+    const canMerge = !isScarce(plan) && !allHomesHaveWrongClocks(story, plan, key)
+    return canMerge || operations.some((one) => one.phase === 'last look' && successOf(one))
+  }
   if (!COLLECTING.has(program) || !isCalm(plan)) return false
   return operations.every(({ askedAt }) => askedAt >= story.formedAt)
 }
