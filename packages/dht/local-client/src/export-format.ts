@@ -224,7 +224,10 @@ export function exportPage(page: Collected, before: string | undefined, now: Mil
 
 export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedObject | undefined {
   // An import makes one object of all versions, which would give a rival a say in it.
-  const versions = exportedSiblings(withoutOutranked(record), now).map(versionOf)
+  const siblings = exportedSiblings(withoutOutranked(record), now)
+  // How a version was written matters only beside its siblings.
+  const alone = ({ requests, isBlind, ...version }: Sibling): Sibling => version
+  const versions = (siblings.length === 1 ? siblings.map(alone) : siblings).map(versionOf)
   return versions.length === 0 ? undefined : { key, versions }
 }
 

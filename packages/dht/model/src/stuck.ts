@@ -5,7 +5,7 @@ import { SIBLINGS, TIMERS } from './limits.ts'
 import { titleOf } from './record/ownership.ts'
 import type { ObjectRecord } from './record/record.ts'
 import { withoutOutranked } from './record/seniority.ts'
-import { activeSiblings, liveSiblings, needsMerge } from './record/siblings.ts'
+import { activeSiblings, areAllBlind, liveSiblings, needsMerge } from './record/siblings.ts'
 import { failedUpgradeOf } from './record/upgrade-failure.ts'
 import type { Millis } from './time.ts'
 import { type Codec, flagged, list, oneOf, optional, text, whole } from './wire/codecs.ts'
@@ -52,8 +52,11 @@ export function whySiblingsStay(record: ObjectRecord, now: Millis): string | und
   if (record.siblings.length < 2 || needsMerge(record, now)) return undefined
   if (liveSiblings(withoutOutranked(record), now).some(failedUpgradeOf)) return 'NOT_UPGRADED'
   const versions = activeSiblings(record, now)
-  // The versions of an instance get the same code from their class, and then always have a merge.
-  if (versions.length < 2 || versions.every(({ code }) => parseStub(code?.source))) return undefined
+  if (versions.length < 2 || areAllBlind(versions)) return undefined
+  // The versions of an instance get the same code from their class.
+  const isInstance = versions.every(({ code }) => parseStub(code?.source))
+  if (isInstance)
+    return versions.some(({ code }) => code?.handlers.includes('onMerge')) ? undefined : 'NO_MERGE'
   const values = versions.filter(({ code }) => code === undefined)
   if (values.length > 0) return values.length === versions.length ? 'NO_CODE' : 'VALUE_BESIDE_CODE'
   const owners = new Set(versions.flatMap(({ ownership }) => titleOf(ownership) || []))
@@ -64,6 +67,9 @@ export function whySiblingsStay(record: ObjectRecord, now: Millis): string | und
 type Advice = readonly [cause: string, remedy: string]
 
 const RETRIED = 'The node tries again within five minutes'
+
+const MERGE_OR_CHOOSE =
+  'Deploy code with an onMerge. For a single object, its creator can also send an update with the context of a get, which keeps only the last sibling'
 
 const NO_QUORUM: Advice = [
   'too few of its replicas answer, or accept the write',
@@ -85,7 +91,11 @@ const NODE_FAULT: Advice = [
 
 const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['NO_CODE', ['they are plain values', 'Get the object, and put one value with the context of that answer']],
-  ['NO_MERGE', ['its code has no onMerge', 'Deploy code with crdt fields or an onMerge']],
+  ['NO_MERGE', ['its code has no onMerge', MERGE_OR_CHOOSE]],
+  [
+    'CONFLICT',
+    ['its crdt types do not cover all concurrent changes, and its code has no onMerge', MERGE_OR_CHOOSE]
+  ],
   [
     'VALUE_BESIDE_CODE',
     [
@@ -97,7 +107,7 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
     'CODE_DIFFERS',
     [
       'they have different code',
-      'Deploy code with crdt fields or an onMerge, which all of them then get. If one refuses it, delete the object and put it again'
+      'Deploy code with an onMerge, which all of them then get. If one refuses it, delete the object and put it again'
     ]
   ],
   [

@@ -69,6 +69,8 @@ export interface Invocation {
   readonly state?: EncodedValue
   /** If the object has crdt fields: `state` as it is stored, with their bookkeeping (events/crdt.ts). */
   readonly tracked?: Dated
+  /** For a merge: the types of those fields have not merged all concurrent changes. */
+  readonly isInexact?: true
   /** This replica's private data. Absent if it has none. */
   readonly local?: EncodedValue
   /**
@@ -189,12 +191,10 @@ export interface Succeeded extends Costs {
   readonly cacheStamp?: number
   /** The handler has waited for the network, and has read the clock before or after that. */
   readonly hasReadClock?: true
-  /** The run has had no effects. Later runs do not take `local` from it, because the trial of a merge gets none. */
-  readonly isVoid?: true
-  /** What such a run would have left in `local`. */
-  readonly triedLocal?: EncodedValue
   /** The code has crdt fields and no onMerge of its own, so nobody has decided what their types leave open. */
   readonly isDefaultMerge?: true
+  /** They have left something open, so the versions stay siblings. */
+  readonly isConflict?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */

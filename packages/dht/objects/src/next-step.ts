@@ -38,6 +38,7 @@ import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
 import { ownerMismatch } from './owners.ts'
+import { withRequestNoted } from './requests-of-state.ts'
 import type { Answer, CommitStep, EventFacts, Step } from './step.ts'
 import { deploys, isBackground, isDryRun, type TurnRequest } from './turn-request.ts'
 
@@ -86,7 +87,7 @@ export function needsPermissionAnyway({ request, caller, live }: EventFacts): bo
 export function nextStep(facts: EventFacts): Step {
   const step = isOrdered(facts.request.key)
     ? orderedStep(facts, replicatedStep)
-    : withReceipt(withCatchUp(facts, replicatedStep), facts)
+    : withReceipt(withRequestNoted(withCatchUp(facts, replicatedStep), facts), facts)
   if (step.do !== 'commit') return step
   for (const { content } of step.edits) {
     const failure = timersFull(content?.timers)

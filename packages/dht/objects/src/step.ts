@@ -244,7 +244,7 @@ export function handles(sibling: Sibling, handler: string): boolean {
 
 /** `local` after the invocations so far. */
 export function localAfter({ local, outcomes }: EventFacts): EncodedValue | null {
-  const last = outcomes.findLast((outcome) => outcome.ok && !outcome.isVoid)
+  const last = outcomes.findLast((outcome) => outcome.ok)
   return last?.ok === true ? last.local : local
 }
 

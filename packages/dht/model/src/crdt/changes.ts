@@ -49,8 +49,9 @@ export function isWritten(value: unknown): value is Written {
  * - `creation`: the same, for the object's first state. Its undeclared fields count as initial values.
  * - `baseline`: the differences are no operations, but data that the object is given, such as by an upgrade. Both sides of a partition may be given the same
  *   data, so it must not add up, beat an assignment, or keep an entry from being removed.
+ * - `restore`: everything is removed and written again. A counter gets its number as a baseline, so that two restores do not add up.
  */
-export type ChangeKind = 'write' | 'creation' | 'baseline'
+export type ChangeKind = 'write' | 'creation' | 'baseline' | 'restore'
 
 /** Changes the tree so that it has the state, which fits its declaration. Returns whether there was anything to record. */
 export function recordChanges(
@@ -62,6 +63,7 @@ export function recordChanges(
 ): boolean {
   const recorder = new Recorder(write, kind, tree.root)
   const place = { written, isInMap: false, writes: [write] }
+  if (kind === 'restore') recorder.remove(tree.root)
   recorder.entries(tree.root, tree.declaration, state, place)
   return recorder.hasChanged
 }
@@ -137,7 +139,7 @@ class Recorder {
         if (!Object.hasOwn(value as object, name)) record(name, undefined)
     for (const [id, entry] of before) {
       if (after.has(id)) continue
-      this.#remove(entry)
+      this.remove(entry)
       if (!isEmpty(entry)) after.set(id, entry)
     }
     node.entries = after
@@ -149,7 +151,8 @@ class Recorder {
     const declaration = typeOfEntry(container, node.key)
     // A field is there by its declaration. Any other entry is there only because it was written.
     const isField = container.type === 'record' && declaration !== UNDECLARED
-    const isWritten = place.written?.isWritten === true || (!isField && !isPresent(node))
+    const isWritten =
+      place.written?.isWritten === true || this.#kind === 'restore' || (!isField && !isPresent(node))
     if (declaration.type === 'counter')
       return this.#count(node, declaration.initial, value as number, isWritten, place)
     if (!isContainer(declaration)) {
@@ -169,7 +172,8 @@ class Recorder {
     // After an overflow, no difference would give the value exactly.
     if (!Number.isSafeInteger(base + sumOf(node.spans))) node.spans = asRemoved(node.spans, this.#write)
     const difference = value - (base + sumOf(node.spans))
-    if (this.#kind === 'baseline') node.marks = marksOf(place.writes, 0, base + difference)
+    if (this.#kind === 'baseline' || this.#kind === 'restore')
+      node.marks = marksOf(place.writes, 0, base + difference)
     else node.spans = withIncrement(node.spans, this.#write, difference)
     const parts = [difference, baseOf(node, initial), ...node.spans.map(({ sum }) => sum)]
     if (parts.every(Number.isSafeInteger)) return true
@@ -205,12 +209,12 @@ class Recorder {
     }
   }
 
-  #remove(node: TreeNode): void {
+  remove(node: TreeNode): void {
     this.hasChanged ||= isPresent(node)
     node.marks = NO_MARKS
     node.spans = asRemoved(node.spans, this.#write)
     for (const [id, entry] of node.entries ?? []) {
-      this.#remove(entry)
+      this.remove(entry)
       if (isEmpty(entry)) node.entries?.delete(id)
     }
   }

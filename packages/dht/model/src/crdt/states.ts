@@ -6,9 +6,10 @@ import type { Millis } from '../time.ts'
 import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject, type Value } from '../values/value.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { WireError } from '../wire/reader.ts'
-import { type ChangeKind, recordChanges, type Written, type WrittenNode, writtenTree } from './changes.ts'
+import { recordChanges, type Written, type WrittenNode, writtenTree } from './changes.ts'
 import { declarationIn, encodeTree, type OpenTree, openWrite, readHeadOfTree } from './codec.ts'
 import { checkGrowth, checkParts, converted, fits, type RecordDeclaration } from './declaration.ts'
+import { actorOfUpgrade, mergeExactly, snapshotOf } from './exactness.ts'
 import { type Excerpt, excerptOf } from './excerpt.ts'
 import { retyped } from './retyping.ts'
 import { ACTOR_DIGITS, BOOKKEEPING_FIELD, splitState, withBookkeeping } from './stored.ts'
@@ -60,21 +61,33 @@ function storedTree(state: EncodedValue): OpenTree | undefined {
 function treeOf(version: Dated, declaration: RecordDeclaration): OpenTree {
   const stored = storedTree(version.state)
   if (stored !== undefined && areEqualParts(stored.declaration, declaration)) return stored
-  const tree = emptyTree(declaration)
   const data = conformed(declaration, decode(declaration, splitState(version.state).plain))
-  recordDerived(tree, data, 'baseline', version)
+  return upgradedTree(undefined, declaration, data, version)
+}
+
+/** The tree that has the state as given data, and continues the writes of the fields that keep their types. */
+function upgradedTree(
+  former: Tree | undefined,
+  declaration: RecordDeclaration,
+  state: Value,
+  from: Dated
+): Tree {
+  const before = former ? snapshotOf(former.root) : []
+  const tree = former ? retyped(former, declaration, state) : emptyTree(declaration)
+  const write = derivedWrite(tree, '', from)
+  if (!recordChanges(tree, state, write, 'baseline')) return tree
+  const actor = actorOfUpgrade(
+    before,
+    snapshotOf(tree.root),
+    former ? '' : sha256(from.state) + from.writtenAt
+  )
+  tree.writers.adopt(Object.assign(write.line, { actor }))
   return tree
 }
 
-/**
- * Records a change that no client has asked for. Several nodes may make the same one, which must count once. So its line is named after the state that it
- * began with, and not after a dot.
- */
-function recordDerived(tree: Tree, state: Value, kind: ChangeKind, from: Dated): void {
-  const at = Math.max(Math.floor(from.writtenAt), tree.writers.latest + 1)
-  const actor = sha256(Buffer.concat([from.state, encode(state)])).slice(0, ACTOR_DIGITS)
-  const write = soleWrite(actor, at)
-  if (recordChanges(tree, state, write, kind)) tree.writers.adopt(write.line)
+/** A write that no client has asked for. Several nodes may make the same one, which must count once. So it is not named after a dot. */
+function derivedWrite({ writers }: Tree, actor: string, from: Dated): Write {
+  return soleWrite(actor, Math.max(Math.floor(from.writtenAt), writers.latest + 1))
 }
 
 function nextWrite({ open, writers }: OpenTree, now: Millis): Write {
@@ -164,7 +177,9 @@ function touchedPartOf(
 export function adjustedState(merged: Dated, plain: EncodedValue): EncodedValue {
   const tree = treeOf(merged, declarationOfState(merged.state) as RecordDeclaration)
   const state = checked(tree.declaration, plain)
-  recordDerived(tree, state, 'write', merged)
+  const actor = sha256(Buffer.concat([merged.state, encode(state)])).slice(0, ACTOR_DIGITS)
+  const write = derivedWrite(tree, actor, merged)
+  if (recordChanges(tree, state, write, 'write')) tree.writers.adopt(write.line)
   return withBookkeeping(plain, encodeTree(tree, state))
 }
 
@@ -181,16 +196,44 @@ export function upgradedState(
 ): EncodedValue {
   const state = checked(declaration, plain)
   const stored = isDeclared ? storedTree(before.state) : undefined
-  const tree = stored === undefined ? emptyTree(declaration) : retyped(closed(stored), declaration, state)
-  recordDerived(tree, state, 'baseline', before)
+  const tree = upgradedTree(stored && closed(stored), declaration, state, before)
   return withBookkeeping(plain, encodeTree(tree, state))
 }
 
-/** The state with the writes of all versions. @throws ModelError VALUE_INVALID */
-export function mergedState(declaration: RecordDeclaration, versions: readonly Dated[]): EncodedValue {
-  const tree = versions.map((version) => closed(treeOf(version, declaration))).reduce(mergeTrees)
+/** The state with the writes of all versions. It is exact if none of them has been lost. @throws ModelError VALUE_INVALID */
+export function mergedState(
+  declaration: RecordDeclaration,
+  versions: readonly Dated[]
+): { readonly state: EncodedValue; readonly isExact: boolean } {
+  let isExact = true
+  const tree = versions
+    .map((version) => closed(treeOf(version, declaration)))
+    .reduce((merged, next) => {
+      isExact &&= mergeExactly(merged, next)
+      return mergeTrees(merged, next)
+    })
   const state = stateOfTree(tree)
-  return withBookkeeping(encode(state), encodeTree(tree, state))
+  return { state: withBookkeeping(encode(state), encodeTree(tree, state)), isExact }
+}
+
+/** An exported state as a new write, which has seen its own writes and those of the states that it replaces. */
+export function restoredState(
+  exported: EncodedValue,
+  replaced: readonly EncodedValue[],
+  now: Millis
+): EncodedValue {
+  const own = storedTree(exported)
+  if (own === undefined) return exported
+  const { declaration } = own
+  const { plain } = splitState(exported)
+  const state = unlessInvalid(() => checked(declaration, plain))
+  if (state === undefined) return exported
+  const tree = replaced
+    .flatMap((one) => storedTree(one) ?? [])
+    .reduce((all: Tree, next) => mergeTrees(all, retyped(closed(next), declaration, state)), closed(own))
+  const open = nextWrite(tree, now)
+  recordChanges(tree, state, open, 'restore')
+  return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
 }
 
 /** A stored version has no write without a dot, unless a peer has forged it. */

@@ -51,13 +51,13 @@ export interface History {
 
 export interface TimerHistory {
   readonly name: string
-  /** The clients' requests, or the merges, that last set or cleared the timer. */
+  /** The clients' requests or the merges that last set or cleared the timer, or the tick that cleared it. */
   readonly set: Changes
   /** The last tick or upgrade that has changed it since. UNSTORED as for the state. */
   readonly advanced?: Dot | undefined
   /** What that has made of the timer, unless it has ended it. A remnant (lineage.ts) has no timers, so it needs this copy for its merge. */
   readonly advancedTo?: Omit<Timer, 'name'> | undefined
-  /** The last of those ticks that has also changed the state. */
+  /** Only in stored histories, and unused. */
   readonly changedState?: Dot | undefined
 }
 
@@ -124,7 +124,7 @@ export interface Basis {
   readonly siblings?: readonly Version[]
   /** The request sets the code, even to what it is. */
   readonly isDeploy?: true
-  /** The timers that the request clears, even if the version does not have them. */
+  /** The timers that the handler clears, even if the version does not have them. */
   readonly clears?: readonly { readonly name: string }[]
 }
 
@@ -156,21 +156,10 @@ export function wasDeployedTo(version: Version): boolean {
   return historyOf(version).hasDeploy === true
 }
 
-/** The last change of the version's state. Undefined if that state has been combined in memory. */
-export function lastStateChange(version: Version): Dot | undefined {
-  const { state } = historyOf(version)
-  return state === UNSTORED ? undefined : state
-}
-
-/** Whether the version has or continues the state that this change has made. */
-export function continuesState(version: Version, change: Dot): boolean {
-  return hasDot(historyOf(version).ancestors, change)
-}
-
-/** Whether the last change of the version's state was the upgrade of the state that this change has made. */
-export function isUpgradeOf(version: Version, change: Dot): boolean {
-  const { upgradedFrom } = historyOf(version)
-  return upgradedFrom !== undefined && sameDot(upgradedFrom, change)
+/** Whether the state of `version` has all changes of the state of `other`, apart from an upgrade. */
+export function hasStateOf(version: Version, other: Version): boolean {
+  const { state, upgradedFrom = state } = historyOf(other)
+  return [state, upgradedFrom].some((change) => hasDot(historyOf(version).ancestors, change))
 }
 
 /** The history of a version that takes the code of `donor`. It learns a tombstone's deploy here, because `withSettingsOf` is given no tombstones. */
@@ -257,9 +246,7 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
       (source) => timerNamed(source, name)?.due === timerNamed(version, name)?.due
     )
     const before = timerHistoryOf(own, name)
-    return isCurrent(before.set, set)
-      ? { ...before, set }
-      : { name, set, ...defined({ changedState: before.changedState }) }
+    return isCurrent(before.set, set) ? { ...before, set } : { name, set }
   })
   return {
     ...own,
@@ -364,10 +351,10 @@ function nextTimers(
   return namesToKeep([version, base, { timers: clears }, before]).map((name) => {
     const timer = timerNamed(version, name)
     const { advanced, advancedTo, ...rest } = timerHistoryOf(before, name)
-    if (timer !== timerNamed(base, name) || clears.some((one) => one.name === name)) {
-      if (!isDerived && !isDeploy) return { name, set: [dot] }
-      const changesState = isDerived && !areSameBytes(version.state, base.state)
-      return advancedTimer(changesState ? { ...rest, changedState: dot } : rest, dot, timer)
+    const isCleared = clears.some((one) => one.name === name)
+    if (timer !== timerNamed(base, name) || isCleared) {
+      const isSet = (!isDerived && !isDeploy) || (isCleared && timer === undefined)
+      return isSet ? { name, set: [dot] } : advancedTimer(rest, dot, timer)
     }
     // A remnant that a client writes becomes an ordinary version without timers. That must not look as if a tick had ended them.
     const isLost = timer === undefined && advancedTo !== undefined && !isDerived
@@ -402,12 +389,6 @@ export function isFurther(ahead: Version, behind: Version, name: string): boolea
   const { set } = timerHistoryOf(historyOf(ahead), name)
   const isSameTimer = timerHistoryOf(historyOf(behind), name).set.every((change) => includesDot(set, change))
   return isSameTimer && follows(ahead, behind) && !follows(behind, ahead)
-}
-
-/** Whether the state of `other` has a change that `version` lacks. */
-export function lacksStateOf(version: Version, other: Version): boolean {
-  const isKnown = hasDot(historyOf(version).ancestors, historyOf(other).state)
-  return !isKnown && !areSameBytes(version.state, other.state)
 }
 
 export function timerNamed({ timers }: Pick<Version, 'timers'>, name: string): Timer | undefined {

@@ -1,16 +1,15 @@
-// The rules for concurrent versions of an object. Each part merges by itself, and a side that has changed it beats a side that has not (history.ts).
+// The rules for concurrent versions of an object (docs/build/objects/concurrent.md). Each part merges by
+// itself, and a side that has changed it beats a side that has not (history.ts).
 //
-//   part       one side has changed it                  both have, and their states become one
-//   ─────────  ───────────────────────────────────────  ─────────────────────────────────────────────────────────────
-//   state      the versions count as one                onMerge
-//   code       the other side is upgraded               the owner's latest deploy; without an owner they stay apart
-//   lifetime   the other side takes it                  the longest
-//   quorum     the other side takes it                  that of the last version
-//   a timer    the other side takes a client's change   `mergeTimers`
+//   part       one side has changed it           both have
+//   ─────────  ────────────────────────────────  ──────────────────────────────────────────────────────
+//   state      the versions count as one         crdt types and onMerge, or else siblings
+//   code       the other side is upgraded        the owner's latest deploy, or else siblings
+//   lifetime   the other side takes it           the longest, also if both have changed the state
+//   quorum     the other side takes it           that of the last version
+//   a timer    the other side takes it           `mergeTimers`
 //
-// Versions that stay siblings keep what they have changed themselves. What a tick or an upgrade does to a timer goes where its state goes, so each
-// sibling runs a one-shot timer for itself, and an onMerge that chooses one side's state undoes what the other side's ticks did to the timers.
-//
+// The run of a timer goes where its state goes, so a one-shot timer runs again for a write that it has not seen.
 // onMerge has the last word on timers and the lifetime (packages/dht/objects/src/events/merge.ts).
 //
 // A deploy outlasts its version: one that was deleted or has expired still passes on its code. An owner's new object under the key counts as a deploy too.
@@ -28,10 +27,10 @@ import {
   type Changes,
   familiesOf,
   type History,
+  hasStateOf,
   historyOf,
   isCurrent,
   isFurther,
-  lacksStateOf,
   latestChanges,
   type TimerHistory,
   timerHistoryOf,
@@ -40,10 +39,10 @@ import {
   withDeployOf,
   withSettingsOf
 } from './history.ts'
-import { isRemnant } from './lineage.ts'
+import { isRemnant, writesOf } from './lineage.ts'
 import { mergeTimers } from './object-timers.ts'
 import { followingOwnership, latestOwnership, OWNED_MARK, titleOf } from './ownership.ts'
-import type { Sibling } from './record.ts'
+import { digestOfRequests, type Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
 import { awaitedCodeOf } from './upgrade-failure.ts'
 import { type Dot, sameDot } from './version.ts'
@@ -63,8 +62,12 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 export function shareSettings(versions: Versions): Versions {
   const withCode = changeFamilies(versions, familiesOf, shareCode)
   return changeFamilies(withCode, undeletedFamiliesOf, (family) => {
-    const members = share(family, 'lifetime', withLifetimeOf)
-    return shareTimers(share(members, 'quorum', withQuorumOf))
+    const [lasting, donors] = [lifetimeDonors(family), donorsOf(family, 'quorum')]
+    const members = family.map((version) => {
+      const own = withLifetimeOf(version, lasting)
+      return donors.includes(version) ? own : withQuorumOf(own, donors)
+    })
+    return shareTimers(members)
   })
 }
 
@@ -81,23 +84,25 @@ function changeFamilies(
   return changed.size === 0 ? versions : versions.map((version) => changed.get(version.dot) ?? version)
 }
 
-function share(
-  family: Versions,
-  setting: 'lifetime' | 'quorum',
-  take: (version: Sibling, donors: Versions) => Sibling
-): Versions {
-  const donors = donorsOf(family, setting)
-  return family.map((version) => (donors.includes(version) ? version : take(version, donors)))
-}
-
 /** The versions that decide a setting. The change of a tick yields to that of a client. */
 function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions {
   const current = currentIn(versions, (history) => history[setting])
   return current.every(isRemnant) ? current : current.filter((version) => !isRemnant(version))
 }
 
-function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions): Sibling {
-  return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
+/** The versions whose longest lifetime applies. One side's shorter lifetime must not end another's write. */
+function lifetimeDonors(versions: Versions): Versions {
+  const isBehind = (version: Sibling): boolean =>
+    versions.some((other) => hasStateOf(other, version) && !hasStateOf(version, other))
+  const writers = versions.filter((version) => !isBehind(version))
+  const haveOneState = writers.every((version) => hasStateOf(version, writers[0] as Sibling))
+  return [...donorsOf(versions, 'lifetime'), ...(haveOneState ? [] : writers)]
+}
+
+function withLifetimeOf(version: Sibling, donors: Versions): Sibling {
+  const { expiresAt: own, ...rest } = version
+  const expiresAt = latestExpiry(donors)
+  return expiresAt === own ? version : { ...rest, ...defined({ expiresAt }) }
 }
 
 /** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
@@ -135,41 +140,27 @@ interface MergedTimer {
   readonly name: string
   /** The versions whose timer no client has set or cleared since. */
   readonly current: Versions
-  /** Those of them whose timer no tick or upgrade has advanced since, apart from ticks that the merge has undone. */
+  /** Those of them whose timer no tick or upgrade has advanced since, apart from ticks that have to run again. */
   readonly furthest: Versions
   readonly timer: Timer | undefined
 }
 
-/** @param outcome absent if the versions stay apart */
-function timerAmong(versions: Versions, name: string, outcome?: Outcome): MergedTimer {
+function timerAmong(versions: Versions, name: string): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
-  const kept = current.filter(
-    (version) => outcome === undefined || !isUndone(version, current, name, outcome)
-  )
+  const kept = current.filter((version) => !current.some((other) => hasSkipped(version, other, name)))
   const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
   const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
   return { name, current, furthest, timer }
 }
 
-/** A group, and the result of its onMerge unless it keeps the state of its host. */
-interface Outcome extends StateGroup {
-  readonly merged: Uint8Array | undefined
-}
-
-/** Whether the combined state is that of a side which the version's ticks have not seen, so that the timer has to run again. */
-function isUndone(version: Sibling, current: Versions, name: string, { host, merged }: Outcome): boolean {
-  if (merged === undefined) {
-    // Those ticks have changed no state. A timer that they have only moved will run anyway.
-    const hasEnded = timerNamed(version, name) === undefined
-    return hasEnded && current.includes(host) && isFurther(version, host, name) && lacksStateOf(version, host)
-  }
-  const chosen = current.filter(({ state }) => areSameBytes(state, merged))
-  return chosen.length > 0 && chosen.every((one) => isFurther(version, one, name))
-}
-
-function mergedTimers(outcome: Outcome): Timer[] {
-  const { members } = outcome
-  return timerNamesIn(members).flatMap((name) => timerAmong(members, name, outcome).timer ?? [])
+/** Whether a one-shot timer has run on the version without a write of `other`, where it is still to run. */
+function hasSkipped(version: Sibling, other: Sibling, name: string): boolean {
+  const waiting = timerNamed(other, name)
+  if (waiting === undefined || waiting.every !== undefined || !isFurther(version, other, name)) return false
+  // If the timer was not due yet, another tick has postponed it.
+  const hasRun = timerNamed(version, name) === undefined || waiting.due <= version.writtenAt
+  const { ancestors } = historyOf(version)
+  return hasRun && !hasStateOf(version, other) && !writesOf(other).every((write) => hasDot(ancestors, write))
 }
 
 /** The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its ticks have advanced. */
@@ -246,10 +237,11 @@ function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {
 
 // ── state ──
 
-/** Whether a reader cannot tell the versions apart. */
+/** Whether the same requests have made the versions, and a reader cannot tell them apart. */
 export function sameContent(a: Sibling, b: Sibling): boolean {
   return (
     a.kind === b.kind &&
+    a.requests === b.requests &&
     sameCode(a, b) &&
     sameQuorum(a.quorum, b.quorum) &&
     a.expiresAt === b.expiresAt &&
@@ -273,17 +265,8 @@ function continuesUpgrade(host: Sibling, other: Sibling): boolean {
 }
 
 function descendsFrom(host: Sibling, other: Sibling, change: Dot | undefined): boolean {
-  if (change === undefined || !sameCode(host, other) || !hasDot(historyOf(host).ancestors, change))
-    return false
-  return areRelated(host, other) && !hasStaleTick(historyOf(host), historyOf(other))
-}
-
-/** Whether a tick has run that a client of the other side has called off, by moving or clearing its timer. Its change must not be all that is left. */
-function hasStaleTick(own: History, other: History): boolean {
-  return own.timers.some(({ name, changedState }) => {
-    if (changedState === undefined || hasDot(other.ancestors, changedState)) return false
-    return timerHistoryOf(other, name).set.some((change) => !hasDot(own.ancestors, change))
-  })
+  if (change === undefined || !sameCode(host, other)) return false
+  return hasDot(historyOf(host).ancestors, change) && areRelated(host, other)
 }
 
 /** Versions that count as one, because the state of `host` has all that theirs have. */
@@ -294,7 +277,7 @@ export interface StateGroup {
 }
 
 /**
- * Groups the versions that need no onMerge. Equal ones arise if a put is retried through a second coordinator, or if two clients write the same.
+ * Groups the versions that need no onMerge. Equal ones arise if two coordinators run the same request, tick or merge.
  * The groups are in the order of their last members.
  */
 export function groupByState(versions: Versions): StateGroup[] {
@@ -331,23 +314,25 @@ export function combine(group: StateGroup, merged?: Uint8Array): Sibling {
   // A remnant that has taken in a client's write is a remnant no more.
   const { lineage: _, ...underived } = host
   let version = isRemnant(host) && !members.every(isRemnant) ? underived : host
-  version = withLifetimeOf(version, donorsOf(members, 'lifetime'))
+  version = withLifetimeOf(version, lifetimeDonors(members))
   version = withQuorumOf(version, donorsOf(members, 'quorum'))
-  version = withTimers(version, mergedTimers({ ...group, merged }))
-  const history = combinedHistory(version, { ...group, merged })
-  return { ...version, state: merged ?? host.state, history }
+  const timers = timerNamesIn(members).flatMap((name) => timerAmong(members, name).timer ?? [])
+  version = withTimers(version, timers)
+  const history = combinedHistory(version, group, merged !== undefined)
+  if (merged === undefined) return { ...version, history }
+  const [first, ...others] = [...new Set(members.map(({ requests }) => requests))].sort()
+  const requests = others.length === 0 ? first : digestOfRequests([first, ...others])
+  return { ...version, ...defined({ requests }), state: merged, history }
 }
 
-function combinedHistory(combined: Sibling, outcome: Outcome): History {
-  const { host, members, merged } = outcome
+function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMerged: boolean): History {
   const others = members.filter((member) => member !== host)
   const history = withSettingsOf(combined, members)
   // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
-  const isNewState =
-    merged !== undefined || !others.every((one) => continuesState(host, one) || continuesUpgrade(host, one))
+  const isNewState = isMerged || !others.every((one) => hasStateOf(host, one))
   const timers = history.timers.map(({ advanced: _, advancedTo: __, ...setting }): TimerHistory => {
     const { name } = setting
-    const { furthest, timer } = timerAmong(members, name, outcome)
+    const { furthest, timer } = timerAmong(members, name)
     const [first, ...rest] = furthest.flatMap((one) => timerHistoryOf(historyOf(one), name).advanced ?? [])
     if (first === undefined) return setting
     const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED

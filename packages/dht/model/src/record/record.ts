@@ -20,11 +20,12 @@
 
 import { CRDT_MARK } from '../crdt/declaration.ts'
 import { seal, splitState } from '../crdt/stored.ts'
+import { sha256 } from '../key.ts'
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
-import { hex, whole } from '../wire/codecs.ts'
+import { hex, PRESENCE, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
 import { type Basis, creationTimeOf, HISTORY, type History, historyOf, nextHistory } from './history.ts'
@@ -97,9 +98,19 @@ export interface Content extends Extensible {
   readonly createdAt?: Millis
   /** A digest of the value and the user that the object's code was put with. It tells a repeated put from another one. */
   readonly initial?: string
+  /** A digest of the requests that have changed the state. Equal states count as one only if it is equal too. */
+  readonly requests?: string
+  /** A plain value that was written without a context or a condition. Among those, the latest is the value. */
+  readonly isBlind?: true
 }
 
 export const INITIAL_DIGITS = 16
+const REQUESTS_DIGITS = 12
+
+/** The `requests` of a version that has come from these requests, or from versions with these digests. */
+export function digestOfRequests(parts: readonly (string | undefined)[]): string {
+  return sha256(parts.join('\n')).slice(0, REQUESTS_DIGITS)
+}
 
 /** A new field of a version is declared here, as in code.ts. It is then stored, replicated, counted and exported with the version. */
 export const CONTENT_FIELDS = new TaggedFields<Content>({
@@ -110,7 +121,9 @@ export const CONTENT_FIELDS = new TaggedFields<Content>({
   upgradeFailure: { tag: 7, codec: STORED_UPGRADE_FAILURE },
   predecessors: { tag: 8, codec: PREDECESSORS },
   createdAt: { tag: 9, codec: whole() },
-  initial: { tag: 10, codec: hex(INITIAL_DIGITS) }
+  initial: { tag: 10, codec: hex(INITIAL_DIGITS) },
+  requests: { tag: 11, codec: hex(REQUESTS_DIGITS) },
+  isBlind: { tag: 12, codec: PRESENCE }
 })
 
 /** A version with the dot, or id, of the write that made it. */

@@ -1,14 +1,12 @@
 // A record's versions as readers and events see them, after the rules of reconcile.ts. The record itself keeps every concurrent version as it was written,
 // because a later write may know only some of them. If `merge` removed the others, its result would depend on the order of merging.
-import { defined } from '../defined.ts'
 import type { Quorum } from '../quorum.ts'
-import { areRelated, undeletedFamiliesOf } from './history.ts'
+import { areRelated } from './history.ts'
 import { isRemnant } from './lineage.ts'
 import { latestOwnership, ownershipAmong, titleOf } from './ownership.ts'
 import {
   combine,
   groupByState,
-  latestExpiry,
   type StateGroup,
   sameContent,
   shareSettings,
@@ -43,39 +41,22 @@ export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
 }
 
-/** The versions that are neither deleted nor expired at `now`. Remnants come first, because the last one stands for the object. */
+/** The versions that are neither deleted nor expired at `now`. The last stands for the object, so remnants come first. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  const live = siblingsAt(record, now).filter((version) => isLive(version, now))
-  return live.length < 2 ? live : live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
+  const live = reconciledSiblings(record).filter((version) => isLive(version, now))
+  if (live.length < 2) return live
+  if (areAllBlind(live)) return live.sort((a, b) => a.writtenAt - b.writtenAt)
+  return live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
+}
+
+/** Whether the versions are plain values of which the latest is the value. */
+export function areAllBlind(versions: readonly Sibling[]): boolean {
+  return versions.every(({ isBlind, code }) => isBlind && code === undefined)
 }
 
 /** The other versions. A live one may still need their code. */
 export function endedSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
-  return siblingsAt(record, now).filter((version) => !isLive(version, now))
-}
-
-/**
- * The reconciled versions. A lifetime that one side has shortened must not end the other side's write before onMerge has seen it, because the merged
- * state may ask for the longer one. Until then, all versions of the family last as long as the last would by itself.
- */
-function siblingsAt(record: ObjectRecord, now: number): readonly Sibling[] {
-  const versions = reconciledSiblings(record)
-  const isCutShort = (version: Sibling): boolean =>
-    !isLive(version, now) && isLive(record.siblings[versions.indexOf(version)] as Sibling, now)
-  if (versions === record.siblings || !versions.some(isCutShort)) return versions
-  const unmerged = undeletedFamiliesOf(versions).filter(
-    (family) =>
-      family.some(isCutShort) &&
-      family.some(({ code }) => code?.handlers.includes('onMerge')) &&
-      groupByState(family).length > 1
-  )
-  return versions.map((version) => {
-    const family = unmerged.find((members) => members.includes(version))
-    if (family === undefined) return version
-    const stored = record.siblings.filter((_, at) => family.includes(versions[at] as Sibling))
-    const { expiresAt: _, ...rest } = version
-    return { ...rest, ...defined({ expiresAt: latestExpiry(stored) }) }
-  })
+  return reconciledSiblings(record).filter((version) => !isLive(version, now))
 }
 
 function isLive({ kind, expiresAt }: Sibling, now: number): boolean {
@@ -144,13 +125,8 @@ function dividedAt(record: ObjectRecord, now: number): ReturnType<typeof divideB
  * a version never expires, or if there are no versions.
  */
 export function endOfLife(record: ObjectRecord): number | undefined {
-  const end = latestEnd(reconciledSiblings(record))
-  return end === undefined || record.siblings.length < 2 ? end : latestEnd(siblingsAt(record, end))
-}
-
-function latestEnd(versions: readonly Sibling[]): number | undefined {
   let latest: number | undefined
-  for (const { kind, writtenAt, expiresAt } of versions) {
+  for (const { kind, writtenAt, expiresAt } of reconciledSiblings(record)) {
     const at = kind === 'tombstone' ? writtenAt : expiresAt
     if (at === undefined) return undefined
     latest = Math.max(latest ?? at, at)

@@ -44,8 +44,8 @@ export function hasMergeMetadata({ history, lineage, predecessors, upgradeFailur
 function chargedBytes(version: Content): number {
   const bytes = siblingBytes(version)
   if (version.code === undefined || !hasMergeMetadata(version)) return bytes
-  const { history, createdAt, lineage, predecessors, upgradeFailure, ...content } = version
-  const { deployer, upgradeInputs, conversions, ...code } = version.code
+  const { history, createdAt, lineage, predecessors, upgradeFailure, requests, ...content } = version
+  const { deployer, deployerClaims, unknownFields, ...code } = version.code
   return Math.max(siblingBytes({ ...content, code }), bytes - FREE_METADATA_BYTES)
 }
 

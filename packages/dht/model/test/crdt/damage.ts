@@ -46,7 +46,7 @@ export function tryDamagedStates(seed: string, count: number): void {
     const damaged = { state: withBookkeeping(plain, Uint8Array.from(bytes)), writtenAt: START }
     const declaration = declarationOfState(damaged.state) ?? type
     const results = [
-      () => mergedState(declaration, [other!, damaged, good!]),
+      () => mergedState(declaration, [other!, damaged, good!]).state,
       () => writtenState(damaged, splitState(other!.state).plain, [], START),
       () => upgradedState(type, damaged, true, plain)
     ].map(unlessInvalid)

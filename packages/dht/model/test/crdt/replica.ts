@@ -35,7 +35,7 @@ export function merge(type: RecordDeclaration, versions: readonly Version[]): Ve
     state: mergedState(
       type,
       versions.map(({ state }) => ({ state, writtenAt: 0 }))
-    ),
+    ).state,
     operations: new Set(versions.flatMap(({ operations }) => [...operations]))
   }
 }

@@ -3,7 +3,7 @@
 // caller's data only if the code assigns it by name.
 import { decodeBoxed, includesBytes, isPlainObject, PLAIN_VALUE_BYTES, parseStub } from '@halley/model'
 import { type CommitStep, type EventFacts, propertiesOf, type Step } from '../step.ts'
-import { areEqual } from './changed-paths.ts'
+import { areEqual } from './replication-choice.ts'
 
 const SETTINGS = ['replication', 'source'].map((name) => ({
   name,

@@ -2,8 +2,8 @@
 //
 //   [upgrade] for each version with replaced code ──► the event ──► its edits, and those that the other versions need
 //
-// - The upgrade is the one that the deploy would have made, with the deploy's caller, and if possible its clock and randomness.
-// - A version whose upgrade fails is kept with the reason. No event sees it, until a later deploy upgrades it, or a deletion takes it along.
+// - It is an ordinary upgrade, with the deploy's caller.
+// - A version whose upgrade fails is kept with the reason. It is a conflict (conflict.ts), until a later deploy upgrades it, or a deletion takes it along.
 // - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is stored with them before that sibling ticks or goes.
 import {
   type Code,
@@ -28,11 +28,10 @@ import { decidingVersions, type Rivalry } from '../rivals.ts'
 import { type CommitStep, type EventFacts, handles, nextStage, type Step } from '../step.ts'
 import { isBackground } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
-import { missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { mayUpgrade } from './instance.ts'
 import { timersFull, upgradedTimers } from './timers.ts'
-import { type UpgradeResult, upgradeAgain } from './upgrade.ts'
+import { upgrade } from './upgrade.ts'
 
 /** The versions that have yet to try their object's new code. */
 export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
@@ -57,9 +56,7 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
     runs += result.runs
     const outcome = withUpgradedFields(facts.key, replaced.version, result.outcome)
     if (!outcome.ok && isTransient(outcome.failure)) return { do: 'fail', failure: outcome.failure }
-    const after = result.unconverted
-      ? { failure: result.unconverted }
-      : upgradedVersion(facts, replaced, outcome)
+    const after = upgradedVersion(facts, replaced, outcome)
     if ('failure' in after) failures.push(failureEdit(replaced, after.failure))
     else upgraded.set(after.version, [replaced.version.dot])
   }
@@ -69,14 +66,17 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
 }
 
 /** The client of the present request must not appear as the caller, because an onUpgrade may grant its caller rights. */
-function upgradeAsDeployer(facts: EventFacts, { version, successor }: Replaced, at: number): UpgradeResult {
+function upgradeAsDeployer(
+  facts: EventFacts,
+  { version, successor }: Replaced,
+  at: number
+): ReturnType<typeof upgrade> {
   const code = successor.code as Code
-  const { deployer: user, upgradeInputs: first } = code
-  const login = user && first?.claims && { user, claims: first.claims }
+  const { deployer: user, deployerClaims: claims } = code
+  const login = user && claims && { user, claims }
   const caller = { id: successor.owner ?? '', ...defined({ user }), ...(login && { login }) }
-  const missed = missedBy(version, successor, code)
   const request = { op: 'merge', key: facts.key } as const
-  const result = upgradeAgain({ ...facts, request, caller }, { code, version, missed, successor }, at)
+  const result = upgrade({ ...facts, request, caller }, version, code, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
   // As for a tick, the owner gets the message of a failure from an inspection.
   if (!hasOwner(successor) || !handles(successor, 'onGet')) return result

@@ -113,18 +113,8 @@ export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcom
   if (!outcome.ok) return outcome
   const isRefused = event === 'upgrade' && outcome.decision === 'refuse'
   if (isTrial !== true && !isRefused) return outcome
-  const { replies, attached, sends, broadcasts, ...quiet } = outcome
-  const { timers, ...rest } = quiet
-  // The trial of a tick is judged by what it would do to its object (missed-ticks.ts), and that of an upgrade by its timers too (upgrade.ts).
-  const own =
-    event === 'timer' ? quiet : { ...(event === 'upgrade' && isTrial ? quiet : rest), deleteSelf: false }
-  return {
-    ...own,
-    local: local ?? NO_LOCAL_STATE,
-    localChanged: false,
-    isVoid: true,
-    triedLocal: outcome.local
-  }
+  const { replies, attached, sends, broadcasts, timers, ...quiet } = outcome
+  return { ...quiet, deleteSelf: false, local: local ?? NO_LOCAL_STATE, localChanged: false }
 }
 
 const NO_LOCAL_STATE = encodeValue({})

@@ -5,6 +5,7 @@
 // A merge begins with the state that has the writes of all versions, so the object's onMerge has only its own rules to add.
 import {
   adjustedState,
+  areSameBytes,
   CRDT_MARK,
   clientTimeOf,
   conformedState,
@@ -21,6 +22,7 @@ import {
   type ObjectLimits,
   PLAIN_VALUE_BYTES,
   plainStateOf,
+  type RecordDeclaration,
   type Sibling,
   splitState,
   unlessInvalid,
@@ -43,17 +45,32 @@ export function stateParts(key: Key, version: Sibling): Pick<Invocation, 'state'
   return { state: plainStateOf(version), tracked: dated(version) }
 }
 
-/** The same for onMerge. @param versions the concurrent versions without outranked rivals. The last one has the code */
-export function mergedStateParts(versions: readonly Sibling[]): Pick<Invocation, 'state' | 'tracked'> {
+/**
+ * The same for onMerge.
+ * @param versions the concurrent versions without outranked rivals. The last one has the code
+ * @param adjust changes the plain state that the handler begins with
+ */
+export function mergedStateParts(
+  versions: readonly Sibling[],
+  adjust: (plain: EncodedValue, declaration?: RecordDeclaration) => EncodedValue
+): Pick<Invocation, 'state' | 'tracked' | 'isInexact'> & { readonly state: EncodedValue } {
   const last = versions.at(-1) as Sibling
   const declaration = hasCrdtFields(last)
     ? versions.map(({ state }) => declarationOfState(state)).findLast(Boolean)
     : undefined
+  const merged = declaration && unlessInvalid(() => mergedState(declaration, versions.map(dated)))
   // Without `tracked`, such a merge fails in `withRecordedChanges`.
-  const state = declaration && unlessInvalid(() => mergedState(declaration, versions.map(dated)))
-  if (state === undefined) return { state: plainStateOf(last) }
-  const writtenAt = Math.max(...versions.map(clientTimeOf))
-  return { state: splitState(state).plain, tracked: { state, writtenAt } }
+  if (merged === undefined) return { state: adjust(plainStateOf(last)) }
+  const own = { state: merged.state, writtenAt: Math.max(...versions.map(clientTimeOf)) }
+  const { plain } = splitState(merged.state)
+  const adjusted = adjust(plain, declaration)
+  const state = (adjusted !== plain && unlessInvalid(() => adjustedState(own, adjusted))) || merged.state
+  // Two coordinators have run the same request or tick.
+  const areTwins = versions.every(
+    (one) => one.requests === last.requests && areSameBytes(plainStateOf(one), plainStateOf(last))
+  )
+  const parts = { state: splitState(state).plain, tracked: { ...own, state } }
+  return merged.isExact || areTwins ? parts : { ...parts, isInexact: true }
 }
 
 /** The outcome of a handler with the state that is to be stored, or a failure if a field does not fit its type. */
@@ -65,6 +82,7 @@ export function withRecordedChanges(
   if (!outcome.ok || outcome.decision === 'refuse' || !outcome.handlers.includes(CRDT_MARK)) return outcome
   const { event, state, tracked } = invocation
   if (event === 'merge' && tracked === undefined) return failed(outcome, UNMERGEABLE)
+  if (invocation.isInexact && outcome.isDefaultMerge) return { ...outcome, isConflict: true }
   return withState(outcome, () => recorded(invocation, outcome), stateBytes, tracked?.state ?? state)
 }
 

@@ -17,16 +17,14 @@
 import {
   type Code,
   type Content,
-  type Dot,
+  DEPLOYER_CLAIMS_BYTES,
   defined,
   type Edit,
   type Failure,
   isOrdered,
-  lastStateChange,
   latestOwnership,
   type PutRequest,
-  type Sibling,
-  type UpgradeInputs
+  type Sibling
 } from '@halley/model'
 import { trustOf } from '../budgets/trust.ts'
 import { isCreator, notCreator } from '../creator.ts'
@@ -43,14 +41,13 @@ import {
   type Step
 } from '../step.ts'
 import { isClass } from './class-upgrade.ts'
-import { conversionsAfter, missedBy } from './conversions.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { unlessReverting } from './leftovers.ts'
 import { handlersInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
-import { freshInputs, upgradeForDeploy } from './upgrade.ts'
+import { upgrade } from './upgrade.ts'
 
 export function deployStep(facts: EventFacts<PutRequest>): Step {
   const { request, outcomes } = facts
@@ -71,13 +68,9 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const former = [...behind, ...live].filter((version) => isReplaced(version, live, newCode, request))
   const upgrades: Succeeded[] = []
   const edits: Edit[] = []
-  let unconverted: Failure | undefined
   let at = 1
   for (const version of former) {
-    const inputs = freshInputs(facts, at)
-    const missed = missedBy(version, successorOf(facts, version), newCode)
-    const declared = isOrdered(request.key) ? undefined : loaded
-    const upgraded = upgradeForDeploy(facts, { code: newCode, version, inputs, missed }, declared, at)
+    const upgraded = upgrade(facts, version, newCode, at)
     if ('next' in upgraded) return upgraded.next
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated
@@ -89,27 +82,14 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     const outcome = withUpgradedFields(facts.key, version, checked)
     if (!outcome.ok) return failDeploy(outcome)
     at += upgraded.runs
-    unconverted ??= upgraded.unconverted
-    // That version stays behind, so that it does not keep the owner from deploying to the others.
-    if (upgraded.unconverted !== undefined) continue
     upgrades.push(outcome)
     edits.push({
       supersedes: dotsOf(facts, version),
       basis: { version, siblings: facts.record.siblings, isDeploy: true },
-      content: asClaimed(
-        request,
-        contentOf(facts, version, outcome, {
-          inputs,
-          converted: upgraded.converted ?? [],
-          from: lastStateChange(version)
-        }),
-        latestOwnership(holders, version)
-      )
+      content: asClaimed(request, contentOf(facts, version, outcome), latestOwnership(holders, version))
     })
   }
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
-  if (unconverted !== undefined && edits.length + live.length === 0)
-    return { do: 'fail', failure: unconverted }
   const decided = { ...facts, outcomes: [loaded, ...upgrades] }
   const commit = (final: readonly Edit[]): Step =>
     commitPut(decided, final, { ...localChange(decided), quorum: facts.quorum })
@@ -129,10 +109,6 @@ function reachedVersions(facts: EventFacts<PutRequest>): readonly Sibling[] | Fa
   if (own.length === 0) return notCreator(facts, last, live, 'deploy to')
   const reached = options.isOpenNetwork && own.length < withCode.length ? own : live
   return deployRefusal(request, reached) ?? reached
-}
-
-function successorOf({ rivalry }: EventFacts, version: Sibling): Sibling | undefined {
-  return rivalry?.replaced?.find((replaced) => replaced.version === version)?.successor
 }
 
 /** The deleted or expired versions whose code has failed to upgrade a concurrent write, if the caller is their creator. */
@@ -164,18 +140,10 @@ function isReplaced(
   return code.hash !== newCode.hash || code.signature !== newCode.signature || gainsTrust
 }
 
-/** What an upgrade has seen, and the parts of the state that it has converted. */
-interface Observed {
-  readonly inputs: UpgradeInputs
-  readonly converted: readonly string[]
-  readonly from: Dot | undefined
-}
-
 function contentOf(
   facts: EventFacts<PutRequest>,
   { dot: _, timers, timerFailures, upgradeFailure, ...version }: Sibling,
-  outcome: Succeeded,
-  observed: Observed
+  outcome: Succeeded
 ): Content {
   const { request, caller, now } = facts
   const { handlers, state } = outcome
@@ -192,7 +160,7 @@ function contentOf(
       handlers,
       ...trustOf(facts, handlers),
       ...defined({ removed }),
-      ...(!isOrdered(request.key) && forConcurrentWrites(facts, version, outcome, observed))
+      ...(!isOrdered(request.key) && deployerOf(facts, isSameCode ? version.code : undefined, handlers))
     },
     state,
     owner: caller.id,
@@ -200,24 +168,17 @@ function contentOf(
   }
 }
 
-/** What the new code needs to upgrade a concurrent write as the deploy would have (catch-up.ts). */
-function forConcurrentWrites(
-  { request, caller }: EventFacts<PutRequest>,
-  version: Content,
-  outcome: Succeeded,
-  { inputs, converted, from }: Observed
+/** In whose name the code upgrades a concurrent write (catch-up.ts). @param same the stored code, if only its signature changes */
+function deployerOf(
+  { caller }: EventFacts,
+  same: Code | undefined,
+  handlers: readonly string[]
 ): Partial<Code> {
-  if (version.code?.source === request.code) {
-    const { deployer, upgradeInputs, conversions } = version.code as Code
-    return defined({ deployer, upgradeInputs, conversions })
-  }
-  // A random value in `local` may be a secret, which a repeated run could put into the state.
-  const upgradeInputs = { ...inputs, ...(!outcome.localChanged && defined({ from })) }
-  const hasUpgrade = outcome.handlers.includes('onUpgrade')
-  return defined({
-    ...(hasUpgrade && { deployer: caller.user, upgradeInputs }),
-    conversions: conversionsAfter(version, outcome, { hash: codeOf(request).hash, converted })
-  })
+  if (same !== undefined) return defined({ deployer: same.deployer, deployerClaims: same.deployerClaims })
+  if (!handlers.includes('onUpgrade')) return {}
+  const claims = caller.login?.claims
+  const deployerClaims = claims && claims.length <= DEPLOYER_CLAIMS_BYTES ? claims : undefined
+  return defined({ deployer: caller.user, deployerClaims })
 }
 
 const OVER_PLAIN_VALUE: Failure = {

@@ -13,6 +13,7 @@
 // 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
 import {
+  areAllBlind,
   type Code,
   type Edit,
   encodeValue,
@@ -44,6 +45,7 @@ import {
   unlessSiblingsFull
 } from '../step.ts'
 import { isForWatcher } from '../turn-request.ts'
+import { lacksWrite } from './conflict.ts'
 import { stateParts } from './crdt.ts'
 import { wouldMerge } from './merge.ts'
 import { mailStep } from './outbox.ts'
@@ -177,6 +179,10 @@ function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined
   const silent = ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
   const reply: Mutable<Reply> = silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot }
   if (sibling.ownership !== undefined) reply.ownedBy = sibling.ownership.key
+  if (facts.record.siblings.length < 2) return reply
+  const deciding = decidingVersions(facts)
+  if (sibling !== deciding.at(-1) && (!hasSay(facts, sibling) || areAllBlind(deciding))) reply.yields = true
+  if (lacksWrite(facts)) reply.isPartial = true
   return reply
 }
 

@@ -34,6 +34,7 @@ import { hasSideEffects, type Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, invoke, nextStage, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
+import { IN_CONFLICT, isInConflict } from './conflict.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { getStep } from './get.ts'
 import { afterMerge, storeMergedStep } from './merge.ts'
@@ -185,7 +186,20 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
     return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
   }
   // The mode `upgrade` has no method to run. It only stores what the earlier stages have made, upgraded or merged.
-  return mode === 'upgrade' ? storeMergedStep(facts) : getStep(facts)
+  if (mode === 'upgrade') return storeMergedStep(facts)
+  const step = getStep(facts)
+  return step.do !== 'invoke' && isInConflict(facts) && hasAnswered(facts)
+    ? { do: 'fail', failure: IN_CONFLICT }
+    : step
+}
+
+/** Whether the method has done anything but change the state: it has returned a value, thrown, or only read. */
+function hasAnswered({ outcomes }: CallFacts): boolean {
+  if (outcomes.some((one) => !one.ok && isTransient(one.failure))) return false
+  return (
+    outcomes.some((one) => !one.ok || one.reply !== undefined) ||
+    !outcomes.some((one) => one.ok && hasSideEffects(one))
+  )
 }
 
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */

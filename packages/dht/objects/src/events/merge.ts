@@ -5,9 +5,8 @@
 // - Only versions with the same code are merged with each other (model/record/siblings.ts).
 // - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two coordinators that merge the same
 //   versions make equal ones, which count as one.
-// - Fields with a crdt type are merged before onMerge runs (crdt.ts).
-// - What onMerge does to timers wins over the rules of model/record/reconcile.ts, and so does the lifetime in its state (merged-lifetime.ts).
-// - A timer that has run on only one side stays due if the other has work for it (missed-ticks.ts).
+// - Fields with a crdt type are merged before onMerge runs (crdt.ts). If they leave anything open, the author needs an onMerge.
+// - What onMerge does to timers wins over the rules of model/record/reconcile.ts, and so does the lifetime in its state (lifetime-of-merge.ts).
 // - Versions that exceed a limit together are merged in pairs (merge-in-pairs.ts).
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
@@ -23,18 +22,18 @@ import {
   plainStateOf,
   type Sibling,
   showDot,
+  type Timer,
   withTimersOfMerge
 } from '@halley/model'
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
-import type { Invocation, MergedVersion, Outcome, Succeeded } from '../invocation.ts'
+import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
 import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
 import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
 import { deploys } from '../turn-request.ts'
-import { isTransient } from './class-upgrade.ts'
+import { IN_CONFLICT } from './conflict.ts'
 import { mergedStateParts } from './crdt.ts'
+import { withChosenLifetime, withLongestLifetime } from './lifetime-of-merge.ts'
 import { type Merged, type MergeResult, mergeAll } from './merge-in-pairs.ts'
-import { hasExpired, withMergedLifetime, withRuledLifetimes } from './merged-lifetime.ts'
-import { withMissedTicks } from './missed-ticks.ts'
 import { applyTimerActions, timersFull } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
@@ -58,15 +57,10 @@ export function afterMerge<S extends EventFacts>(
 ): Step {
   const groups = groupsOf(facts.live, handler)
   if (groups.length === 0) return event(facts)
-  return mergeAll(facts, groups, mergeEach, (merged) => {
-    const runs = facts.outcomes.slice(0, facts.outcomes.length - merged.outcomes.length)
-    const maySucceedLater = runs.some((run) => !run.ok && isTransient(run.failure))
-    const apart = maySucceedLater ? [] : groups.flat().filter((version) => merged.live.includes(version))
-    return event(withoutExpired(apart.length === 0 ? merged : withRuledLifetimes(merged, apart)))
-  })
+  return mergeAll(facts, groups, mergeEach, (merged) => event(withoutExpired(merged)))
 }
 
-/** Runs onMerge for each group, then the trials for its lifetime and its missed ticks, and then `next`, with facts that lack those outcomes. */
+/** Runs onMerge for each group, and then `next`, with facts that lack those outcomes. */
 function mergeEach<S extends EventFacts>(
   facts: S,
   groups: readonly Group[],
@@ -74,29 +68,18 @@ function mergeEach<S extends EventFacts>(
 ): Step {
   const waiting = groups[facts.outcomes.length]
   if (waiting !== undefined) return invokeMerge(facts, waiting)
-  // The outcome of a merge has no `local`, so the trials must not take theirs from it.
-  const rest = { ...facts, outcomes: facts.outcomes.slice(groups.length) }
-  const results: MergeResult[] = []
-  let trials = 0
-  for (const [at, group] of groups.entries()) {
+  const results = groups.map((group, at): MergeResult => {
     const outcome = facts.outcomes[at] as Outcome
-    const members = speakersOf(facts, group)
-    const merged = outcome.ok ? mergedVersion(facts, members, outcome) : undefined
-    if (!outcome.ok || merged === undefined) {
-      results.push({ group, failure: outcome.ok ? undefined : outcome.failure })
-      continue
-    }
-    const rivals = group.filter((version) => !members.includes(version))
-    const tryOn = (versions: Group): Step => invokeMerge(facts, [...rivals, ...versions], { isTrial: true })
-    const lasting = withMergedLifetime(rest, { merged, members, hasRival: rivals.length > 0, tryOn }, trials)
-    if ('next' in lasting) return lasting.next
-    trials += lasting.runs
-    const result = withMissedTicks(rest, { merged: lasting.merged, members, outcome, tryOn }, trials)
-    if ('next' in result) return result.next
-    trials += result.runs
-    results.push({ group, merged: withInheritedIdentity(result.merged, group, facts) })
-  }
-  return next({ facts: withMerged({ ...rest, outcomes: rest.outcomes.slice(trials) }, results), results })
+    if (!outcome.ok) return { group, failure: outcome.failure }
+    if (outcome.isConflict) return { group, failure: IN_CONFLICT }
+    const merged = mergedVersion(facts, group, outcome)
+    // Versions with too many timers between them stay siblings, until some have run.
+    return timersFull(merged.timers) ? { group } : { group, merged }
+  })
+  return next({
+    facts: withMerged({ ...facts, outcomes: facts.outcomes.slice(groups.length) }, results),
+    results
+  })
 }
 
 function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResult[]): S {
@@ -121,7 +104,7 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
 
 /** A merge may end the object's life. Only the merge in the background still sees that version, because it has to store it. */
 function withoutExpired<S extends EventFacts>(facts: S): S {
-  const live = facts.live.filter(({ expiresAt }) => !hasExpired(expiresAt, facts.now))
+  const live = facts.live.filter(({ expiresAt }) => expiresAt === undefined || expiresAt > facts.now)
   if (live.length === facts.live.length || facts.request.op === 'merge') return facts
   // The key of an expired object is free, whatever rivals it has.
   return live.some((version) => hasSay(facts, version))
@@ -166,7 +149,7 @@ function timeOf(version: Sibling, group: Group): number {
   return isAmongTicks ? version.writtenAt : clientTimeOf(version)
 }
 
-export function invokeMerge(facts: EventFacts, group: Group, more?: Partial<Invocation>): Step {
+function invokeMerge(facts: EventFacts, group: Group): Step {
   const latest = group.at(-1) as Sibling
   const own = speakersOf(facts, group)
   const siblings = group.map((sibling): MergedVersion => {
@@ -175,17 +158,31 @@ export function invokeMerge(facts: EventFacts, group: Group, more?: Partial<Invo
   })
   // As for a tick, the owner gets the message of a failure from an inspection.
   const isConfidential = latest.ownership !== undefined && handles(latest, 'onGet')
-  const parts = { ...mergedStateParts(own), siblings, ...(isConfidential && { isConfidential }), ...more }
+  const start = mergedStateParts(own, (state) => withLongestLifetime(facts, state, own))
+  const parts = { ...start, siblings, ...(isConfidential && { isConfidential }) }
   return invoke(facts, latest.code as Code, 'merge', parts)
 }
 
 /** Every coordinator gets the same result from the same versions. */
-function mergedVersion(facts: EventFacts, members: Group, outcome: Succeeded): Sibling | undefined {
+function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sibling {
+  const members = speakersOf(facts, group)
   const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
   const combined = { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
-  const merged = withChosenTimers(facts, combined, outcome)
-  // Versions with too many timers between them stay siblings, until some have run.
-  return timersFull(merged.timers) ? undefined : merged
+  const timed = withChosenTimers(facts, withRerunsDelayed(facts, combined, members), outcome)
+  const merged = withChosenLifetime(facts, timed, members, members.length < group.length)
+  return withInheritedIdentity(merged, group, facts)
+}
+
+/** Several homes may be merging because a timer is overdue on one side. With the minimum delay, they take turns again, and only one ticks. */
+function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, members: Group): Sibling {
+  const isRerun = ({ name, due, every, on }: Timer): boolean =>
+    every === undefined &&
+    on === 'primary' &&
+    due <= now &&
+    !members.every(({ timers }) => timers?.some((timer) => timer.name === name && timer.due <= now))
+  if (!merged.timers?.some(isRerun)) return merged
+  const due = Math.floor(now) + options.timerLeastMs
+  return { ...merged, timers: merged.timers.map((timer) => (isRerun(timer) ? { ...timer, due } : timer)) }
 }
 
 /**

@@ -6,7 +6,7 @@
 // - lifetime: counts from the event that set it to this value. Events that leave it equal do not prolong it. `{ at }` is an absolute end, and null none.
 // - every: the interval of the timer `replicas`, at which the object chooses its extra copies again (select.ts).
 //
-// Versions that a merge made are not touched, because all coordinators that merge the same versions have to make equal ones (merged-lifetime.ts).
+// Versions that a merge made are not touched, because all coordinators that merge the same versions have to make equal ones (lifetime-of-merge.ts).
 // Nor are versions from an export, which have all of this already.
 
 import {
@@ -25,9 +25,9 @@ import {
 import type { ObjectsOptions } from '../options.ts'
 import { hasRivals, hasSay } from '../rivals.ts'
 import type { CommitStep, EventFacts, Step } from '../step.ts'
-import { areEqual } from './changed-paths.ts'
 import { mergedBy } from './merge.ts'
 import {
+  areEqual,
   type Choice,
   choiceOf,
   durationBetween,

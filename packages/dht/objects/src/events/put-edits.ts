@@ -3,10 +3,9 @@
 // 1. A plain value is superseded if the client has seen it, according to its context. A put without a context supersedes them all.
 // 2. A version with code is superseded only by the result of its own onUpdate, whatever the client has seen.
 // 3. Of the concurrent versions of one object, an update rewrites at most one. Otherwise two coordinators that cannot reach each other would
-//    double the versions with each update. That one also stands for the others to which onUpdate has given the same state.
+//    double the versions with each update.
 
 import {
-  areSameBytes,
   type Dot,
   type Edit,
   EMPTY_VECTOR,
@@ -60,18 +59,9 @@ function replacedValues(facts: EventFacts<PutRequest>): Dot[] {
 function lastChange(facts: EventFacts, runs: readonly UpdateRun[]): Edit | undefined {
   for (const run of runs.toReversed()) {
     const edit = ownEdit(facts, run.version, run.outcome)
-    if (edit === undefined) continue
-    const twins = runs.filter((other) => other !== run && endAlike(run, other))
-    if (twins.length === 0) return edit
-    return { ...edit, supersedes: [run, ...twins].flatMap(({ version }) => dotsOf(facts, version)) }
+    if (edit !== undefined) return edit
   }
   return undefined
-}
-
-function endAlike(a: UpdateRun, b: UpdateRun): boolean {
-  const isSameCode = a.version.code?.hash === b.version.code?.hash
-  const isSameFate = a.outcome.deleteSelf === b.outcome.deleteSelf
-  return isSameCode && isSameFate && areSameBytes(a.outcome.state, b.outcome.state)
 }
 
 function rewriteUnchanged(facts: EventFacts, version: Sibling): Edit {

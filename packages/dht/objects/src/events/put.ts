@@ -23,8 +23,9 @@ import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { asCreated, creationRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
 import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'
+import { IN_CONFLICT, isInConflict, withResolution } from './conflict.ts'
 import { stateParts } from './crdt.ts'
-import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
+import { answerOf, codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
 import { editsOfUpdate, supersededByValue } from './put-edits.ts'
 import { initialOf, repeatedPutStep } from './repeated-put.ts'
 
@@ -32,8 +33,7 @@ export function putStep(facts: EventFacts<PutRequest>): Step {
   const { request, live } = facts
   if (live.length === 0) return createStep(facts)
   if (request.code !== undefined) return repeatedPutStep(facts)
-  const versions = decidingVersions(facts)
-  if (versions.some(({ code }) => code !== undefined)) return updateStep(facts, versions)
+  if (decidingVersions(facts).some(({ code }) => code !== undefined)) return updateStep(withResolution(facts))
   const content = newVersion(facts, plainValue(request))
   return commitPut(facts, [{ supersedes: supersededByValue(facts), content }])
 }
@@ -66,9 +66,9 @@ function createStep(facts: EventFacts<PutRequest>): Step {
 }
 
 /** Gives the value to the onUpdate of each version, one after the other. */
-function updateStep(given: EventFacts<PutRequest>, versions: readonly Sibling[]): Step {
+function updateStep(given: EventFacts<PutRequest>): Step {
   const { request } = given
-  const withOnUpdate = versions.filter((version) => handles(version, 'onUpdate'))
+  const withOnUpdate = decidingVersions(given).filter((version) => handles(version, 'onUpdate'))
   if (withOnUpdate.length === 0) return { do: 'fail', failure: TAKES_NO_VALUES }
   if (!request.update) return { do: 'fail', failure: NOT_AN_UPDATE }
   if (request.expiresAt !== undefined) return { do: 'fail', failure: LIFETIME_OF_UPDATE }
@@ -84,6 +84,8 @@ function updateStep(given: EventFacts<PutRequest>, versions: readonly Sibling[])
       ...stateParts(facts.key, next),
       incoming: plainValue(request)
     })
+  if (isInConflict(facts) && answerOf(facts.outcomes).value !== undefined)
+    return { do: 'fail', failure: IN_CONFLICT }
   const runs = withOnUpdate.map((version, at) => ({ version, outcome: facts.outcomes[at] as Succeeded }))
   return commitPut(facts, editsOfUpdate(facts, runs))
 }

@@ -1,8 +1,10 @@
-// Reads the property `replication` of a state. own-replication.ts applies it to a write, and merged-lifetime.ts to a merge.
+// Reads the property `replication` of a state. own-replication.ts applies it to a write, and lifetime-of-merge.ts to a merge.
 import {
+  areSameBytes,
   type Content,
   checkDuration,
   decodeBoxed,
+  encodeValue,
   includesBytes,
   isPlainObject,
   type Millis,
@@ -32,6 +34,13 @@ export function choiceOf(version: Pick<Content, 'state'>): Choice | undefined {
   if (isPlainObject(choice)) return choice as Choice
   const message = `${PROPERTY} is not a plain object; { n, r, w, lifetime, every } is allowed`
   throw new ModelError('QUORUM_INVALID', message)
+}
+
+/** Whether two parts of a state, such as settings, have the same value. */
+export function areEqual(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object') return a === b
+  const bytesOf = (value: unknown) => encodeValue(value, 'the state', Number.POSITIVE_INFINITY)
+  return areSameBytes(bytesOf(a), bytesOf(b))
 }
 
 /** Whether the lifetime is `{ at }` or null, which need no clock. Otherwise it is a duration. */

@@ -5,7 +5,8 @@
 // put it. An object with an owner's key needs one of the first two, even under a free key.
 //
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
-// versions count as written now. With their old times they would look like copies that have missed a deletion.
+// versions count as written now. With their old times they would look like copies that have missed a deletion. So do their crdt fields, which an
+// earlier removal would otherwise undo. Only siblings keep their histories, because they have yet to be merged by them.
 //
 // An export made after a partition may have more versions than a put may leave, so only the limits of a record apply.
 
@@ -13,12 +14,17 @@ import {
   type Edit,
   EMPTY_VECTOR,
   type Failure,
+  hasCrdtFields,
+  isOrdered,
   mayExport,
   type NodeId,
   type ObjectRecord,
   type PeerRules,
+  PLAIN_VALUE_BYTES,
   type PutRequest,
-  type ReadObject
+  type ReadObject,
+  restoredState,
+  type Sibling
 } from '@halley/model'
 import { isCreator } from '../creator.ts'
 import { contextAfter, newIncarnation } from '../edits.ts'
@@ -53,7 +59,8 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
   if (facts.stranger && isGuarded) return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(facts)
-  const edits: Edit[] = siblings.map(({ dot: _, ...content }, at) => ({
+  const versions = siblings.length === 1 ? siblings.map((version) => asNewWrite(facts, version)) : siblings
+  const edits: Edit[] = versions.map(({ dot: _, ...content }, at) => ({
     supersedes: at === 0 ? replaced : [],
     content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
   }))
@@ -65,4 +72,12 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
     ...(siblings.some(({ code }) => code?.handlers.includes(SELECT_HANDLER)) ? { selects: true } : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }
+}
+
+function asNewWrite({ key, record, now }: EventFacts, version: Sibling): Sibling {
+  if (isOrdered(key)) return version
+  if (!hasCrdtFields(version)) return version.code === undefined ? { ...version, isBlind: true } : version
+  const replaced = record.siblings.filter(hasCrdtFields).map(({ state }) => state)
+  const state = restoredState(version.state, replaced, now)
+  return state.length <= PLAIN_VALUE_BYTES ? { ...version, state } : version
 }

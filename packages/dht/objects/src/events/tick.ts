@@ -31,7 +31,7 @@ import {
   type TimerFailure
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
-import { basisOf, deletion, dotsOf } from '../edits.ts'
+import { deletion, dotsOf } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { withFailure } from '../replica-failures.ts'
 import {
@@ -92,9 +92,14 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   const supersedes = dotsOf(facts, version)
   const { content } = after
   const derived = areSameBytes(content.state, version.state) ? 'unchanged' : 'changed'
+  const actions = outcome?.ok ? outcome.timers : undefined
+  const clears = actions?.filter(
+    ({ type, name }) => type === 'clear' && version.timers?.some((one) => one.name === name)
+  )
+  const basis = { version, siblings: facts.record.siblings, clears: clears ?? [] }
   const edit: Edit = isDeleted
     ? deletion(facts, version, supersedes)
-    : { supersedes, content, basis: basisOf(facts, version), derived }
+    : { supersedes, content, basis, derived }
   const local = outcome?.ok === true ? localChange(facts) : {}
   return unlessSiblingsFull(facts, {
     do: 'commit',

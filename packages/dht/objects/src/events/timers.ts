@@ -132,19 +132,13 @@ export function retryPauseMs(wantedMs: Millis): Millis {
   return Math.min(Math.max(wantedMs, RETRY_MS), LONGEST_RETRY_MS)
 }
 
-export function invokeTick(
-  facts: EventFacts,
-  version: Sibling,
-  timer: Tick,
-  parts?: Partial<Invocation>
-): Step {
+export function invokeTick(facts: EventFacts, version: Sibling, timer: Tick): Step {
   // An error message could reveal what onGet hides. The owner gets it from an inspection.
   const isConfidential = hasOwner(version) && handles(version, 'onGet')
   return invoke(facts, version.code as NonNullable<Sibling['code']>, 'timer', {
     ...stateParts(facts.key, version),
     timer,
-    ...(isConfidential && { isConfidential }),
-    ...parts
+    ...(isConfidential && { isConfidential })
   })
 }
 

@@ -16,6 +16,7 @@ import {
   TIMERS
 } from '@halley/model'
 import type { ObjectsEffect } from '../effects.ts'
+import { IN_CONFLICT } from '../events/conflict.ts'
 import { countTick } from '../events/tick.ts'
 import {
   budgetUsageOf,
@@ -124,6 +125,7 @@ function causeOf(failure: Failure): Failure {
 /** Why a merge in the background has run handlers, but written nothing. If all have succeeded, only the number of timers is left (../events/merge.ts). */
 function mergeFailureOf({ request, outcomes, commit }: Turn): Failure | undefined {
   if (request.op !== 'merge' || outcomes.length === 0 || commit !== undefined) return undefined
+  if (outcomes.some((outcome) => outcome.ok && outcome.isConflict)) return IN_CONFLICT
   return outcomes.findLast((outcome) => !outcome.ok)?.failure ?? TOO_MANY_TIMERS
 }
 

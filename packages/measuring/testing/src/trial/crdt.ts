@@ -63,7 +63,9 @@ export function mergeFields(
     const next = writtenState({ state: first, writtenAt: 0 }, state, undefined, 2 + at)
     return { state: seal(next, actorOf(1 + at), 1, true), writtenAt: 0 }
   })
-  const merged = splitState(mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written])).plain
+  const merged = splitState(
+    mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written]).state
+  ).plain
   return {
     versions: plain.map((state) => decodeValue(state) as PlainObject),
     merged: decodeValue(merged) as PlainObject

@@ -1,0 +1,72 @@
+// Whether the types of two trees (tree.ts) can merge them without losing a write. They cannot in two cases:
+//
+//   - Both sides have changed the undeclared fields, which are one value.
+//   - Their upgrades have had different effects. An upgrade's data is no operation, so nothing says how to combine it.
+//
+// The write of an upgrade is named after its effect, so equal effects have equal actors.
+import { sha256 } from '../key.ts'
+import { type EntryKey, typeOfEntry, UNDECLARED } from './declaration.ts'
+import { ACTOR_DIGITS } from './stored.ts'
+import { areEqualParts, bytesOfPart, type Mark, NO_MARKS, type Tree, type TreeNode } from './tree.ts'
+import type { Write } from './writers.ts'
+
+const UPGRADE_PREFIX = 'ffffffff'
+
+export function mergeExactly(a: Tree, b: Tree): boolean {
+  if (hasOwnUpgrade(a, b) || hasOwnUpgrade(b, a)) return false
+  const [seenByA, seenByB] = [a.writers.seen(b.writers), b.writers.seen(a.writers)]
+  let [hasAChanged, hasBChanged] = [false, false]
+  for (const [id, { key }] of new Map([...(a.root.entries ?? []), ...(b.root.entries ?? [])])) {
+    if (typeOfEntry(a.declaration, key) !== UNDECLARED) continue
+    const [ofA = NO_MARKS, ofB = NO_MARKS] = [a, b].map(({ root }) => root.entries?.get(id)?.marks)
+    const byA = isAssigned(ofA, seenByB) || (ofA.length === 0 && ofB.every(seenByA))
+    const byB = isAssigned(ofB, seenByA) || (ofB.length === 0 && ofA.every(seenByB))
+    // The sides have been created with different values.
+    if (!byA && !byB && ofA[0] && ofB[0] && !areEqualParts(ofA[0].value, ofB[0].value)) return false
+    hasAChanged ||= byA
+    hasBChanged ||= byB
+  }
+  return !(hasAChanged && hasBChanged)
+}
+
+function isAssigned(marks: readonly Mark[], isSeen: (write: Write) => boolean): boolean {
+  return marks.some((mark) => mark.rank > 0 && !isSeen(mark))
+}
+
+function hasOwnUpgrade({ writers }: Tree, other: Tree): boolean {
+  const isSeen = other.writers.seen(writers)
+  const actors = new Set(other.writers.lines.map(({ actor }) => actor))
+  return writers.lines.some(
+    (line) =>
+      line.actor.startsWith(UPGRADE_PREFIX) && !actors.has(line.actor) && !isSeen({ line, at: line.to })
+  )
+}
+
+/** The nodes of a tree as they are now. Recording a change replaces a node's arrays. */
+export type Snapshot = readonly (Pick<TreeNode, 'marks' | 'spans'> & { readonly path: EntryKey[] })[]
+
+export function snapshotOf({ marks, spans, entries }: TreeNode, path: EntryKey[] = []): Snapshot {
+  const inner = [...(entries?.values() ?? [])].flatMap((entry) => snapshotOf(entry, [...path, entry.key]))
+  return marks.length + spans.length === 0 ? inner : [{ marks, spans, path }, ...inner]
+}
+
+/**
+ * The actor of an upgrade's write. It depends on the values that were written, and on the writes that those have replaced or been added to.
+ * @param origin tells versions apart that had no tree
+ */
+export function actorOfUpgrade(before: Snapshot, after: Snapshot, origin = ''): string {
+  const onlyIn = (nodes: Snapshot, others: Snapshot): Snapshot => {
+    const lists = new Set<unknown>(others.flatMap(({ marks, spans }) => [marks, spans]))
+    return nodes.filter(({ marks, spans }) =>
+      [marks, spans].some((list) => list.length > 0 && !lists.has(list))
+    )
+  }
+  const named = (writes: readonly Write[]): string => writes.map(({ line, at }) => line.actor + at).join()
+  const effects = [
+    ...onlyIn(before, after).map(({ marks, spans }) => named([...marks, ...spans])),
+    ...onlyIn(after, before).map(
+      ({ path, marks, spans }) => bytesOfPart([...path, marks[0]?.value ?? null]).toBase64() + named(spans)
+    )
+  ]
+  return (UPGRADE_PREFIX + sha256(origin + effects.sort().join('\n'))).slice(0, ACTOR_DIGITS)
+}

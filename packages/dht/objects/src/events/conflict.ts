@@ -1,0 +1,62 @@
+// What requests do with versions that nothing has merged. A reader gets them all, and is told that they have no
+// one value. A write that would answer from one of them fails, unless it resolves them.
+import {
+  combine,
+  type EncodedValue,
+  encodeValue,
+  type Failure,
+  hasSeen,
+  type PutRequest,
+  type RecordDeclaration,
+  type Sibling
+} from '@halley/model'
+import { isCreator } from '../creator.ts'
+import { dotsOf, storedAs } from '../edits.ts'
+import { needsAdoption } from '../owners.ts'
+import { decidingVersions } from '../rivals.ts'
+import { type EventFacts, propertiesOf } from '../step.ts'
+import { mergedStateParts } from './crdt.ts'
+
+export const IN_CONFLICT: Failure = {
+  code: 'CONFLICT',
+  message:
+    'concurrent writes have left conflicting versions of the object, so it has no one answer; nothing was changed. Deploy code with an onMerge. "halley inspect" shows the versions, and other remedies'
+}
+
+/** Whether a write is missing from the live versions, because its upgrade has failed. A former owner's does not count. */
+export function lacksWrite({ rivalry }: EventFacts): boolean {
+  return rivalry?.replaced?.some((replaced) => !needsAdoption(replaced)) === true
+}
+
+/** Whether the object's handlers have no one state to answer from. */
+export function isInConflict(facts: EventFacts): boolean {
+  if (facts.record.siblings.length < 2) return false
+  return decidingVersions(facts).filter(({ code }) => code !== undefined).length > 1 || lacksWrite(facts)
+}
+
+/** The facts with one version in place of the conflicting ones, if the update has seen them all and comes from their creator. */
+export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
+  const { context, update } = facts.request
+  if (context === undefined || !update || facts.live.length < 2) return facts
+  const versions = decidingVersions(facts).filter(({ code }) => code !== undefined)
+  const mayDiscard = (version: Sibling): boolean =>
+    isCreator(facts, version, facts.live) && storedAs(facts, version).some((one) => hasSeen(context, one))
+  if (versions.length < 2 || !versions.every(mayDiscard)) return facts
+
+  const host = versions.at(-1) as Sibling
+  const members = versions.filter(({ code }) => code?.hash === host.code?.hash)
+  const { tracked } = mergedStateParts(members, (merged, types) => withUndeclaredOf(host, merged, types))
+  const resolved = combine({ host, members }, tracked?.state ?? host.state)
+  const dots = versions.flatMap((version) => dotsOf(facts, version))
+  const live = [...facts.live.filter((version) => !versions.includes(version)), resolved]
+  return { ...facts, live, made: new Map(facts.made).set(resolved, dots) }
+}
+
+function withUndeclaredOf(version: Sibling, merged: EncodedValue, types?: RecordDeclaration): EncodedValue {
+  if (types === undefined) return merged
+  const declared = Object.entries(propertiesOf({ state: merged }) ?? {}).filter(([name]) =>
+    Object.hasOwn(types.fields, name)
+  )
+  const state = { ...propertiesOf(version), ...Object.fromEntries(declared) }
+  return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+}
