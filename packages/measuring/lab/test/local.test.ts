@@ -70,6 +70,21 @@ workload: { objects: 4, puts: 20 %, lookups: 12 }`)
   assert.equal(nodes.length, 5)
 })
 
+it('gets at nodes of Halley succeed although overlapping puts conflict', async () => {
+  const { lookups } = await run(`
+depth: nodes
+nodes: 3
+duration: 2 s
+latency: { model: constant, roundTrip: 200 ms }
+workload: { objects: 1, puts: 30 %, lookups: 24 }`)
+  const gets = lookups.filter(({ kind }) => kind === 'get')
+  assert.deepEqual(
+    gets.filter(({ ok }) => !ok),
+    []
+  )
+  assert.ok(gets.some(({ versions = 0 }) => versions > 1))
+})
+
 // A busy machine only makes real nodes slower, so only one direction is asserted.
 it('gets take no fewer round trips on real nodes than on simulated ones', async () => {
   const text = `

@@ -39,7 +39,15 @@ test('an object may drop old rows, and a possible gap is noticed', () => {
 })
 
 test('an answer that is no list is a row of each collection', () => {
-  assert.deepEqual(collect([7], [6, 7], [null]).values, [7, 7])
+  assert.deepEqual(collect([7], [7], [null]).values, [7, 7])
+})
+
+test('every sibling gives its rows, and what siblings share counts once', () => {
+  assert.deepEqual(collect([6, 7, 7], [[1], 8], [8, [1, 2]]).values, [6, 7, 8, 1, 8, 2])
+  const [west, east] = [[...'abw'], [...'abe']]
+  const { values, withGaps } = collect([['a']], [west, east], [west.concat('t'), east.concat('t')])
+  assert.deepEqual([values, withGaps], [[...'abwet'], 0])
+  assert.equal(collect([['x']], [west, east]).withGaps, 1)
 })
 
 test('a CDF steps at each value', () => {
@@ -93,6 +101,30 @@ test('the rows of every object reach the CSV file and the plots once, although a
   assert.equal(new Set(rows.filter((row) => row.includes(",'=1+1"))).size, 60)
   assert.ok(readdirSync(join(folder, 'plots')).includes('rows..._text.svg'))
   assert.match(lines('plots/rows.tick.csv').at(-1)!, /,5,100,/)
+})
+
+test('churn leaves siblings, and the rows of each are collected, the shared ones once', async (t) => {
+  const code = `export default {
+    rows: [],
+    onPut() { comet.setTimer('look', { every: '1m' }) },
+    onTimer() { this.rows.push({ index: this.rows.length, at: Date.now() }) },
+    onGet() { return this.rows }
+  }`
+  const stays = '{ distribution: exponential, mean: 4 min }'
+  const { objects } = await run(
+    t,
+    code,
+    `nodes: 4\nquorum: { n: 2, r: 1, w: 1 }\nduration: 30 min\ncollect: end\nworkload.objects: 1
+churn: { sessions: ${stays}, absences: ${stays}, identity: same }`
+  )
+  const rows = objects!.rows.map(({ cells }) => cells)
+  assert.equal(new Set(rows.map(({ index, at }) => `${index} ${at}`)).size, rows.length)
+  // Only different siblings have different rows at one index.
+  const counts = Map.groupBy(rows, ({ index }) => index)
+    .values()
+    .map(({ length }) => length)
+    .toArray()
+  assert.ok(counts[0] === 1 && counts.some((count) => count > 1), counts.join())
 })
 
 test('the rows of the warm-up do not count, and a misspelt column is a shortfall', async (t) => {

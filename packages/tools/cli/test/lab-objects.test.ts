@@ -11,6 +11,7 @@ import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
+import { runningNetwork } from '../src/commands/lab-network.ts'
 import { captured, running } from './captured.ts'
 
 const PROBE = `export default { onGet({ payload }) {
@@ -65,6 +66,22 @@ test('objects in a running network are collected and deleted, and unread logs ar
   assert.ok(bad.metrics.errors >= 3)
   assert.match(await readFile(join(out, 'failures.csv'), 'utf8'), /get,HANDLER_THREW,.*no luck/)
   assert.equal((await captured('lab', 'run', file, flags[0]!)).code, 2)
+})
+
+test('in a running network, the lab reads every sibling of an object in conflict', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1 })
+  t.after(() => node.stop())
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const { context } = await node.put('rows', { value: ['shared'] })
+  for (const own of ['east', 'west']) await node.put('rows', { value: ['shared', own], context })
+  const terminal = { out: assert.fail, err: assert.fail, colour: false }
+  const reading = await runningNetwork({ node: [gateway.url], timeout: 60_000 }, terminal).get(
+    'rows',
+    undefined
+  )
+  assert.ok('answers' in reading, JSON.stringify(reading))
+  assert.deepEqual(reading.answers.map(String).sort(), ['shared,east', 'shared,west'])
 })
 
 test('a measurement continues after kill -9, and gives a report after SIGTERM', async (t) => {

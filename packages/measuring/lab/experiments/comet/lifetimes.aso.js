@@ -28,6 +28,7 @@ export default {
   },
   // Two homes may have recorded the same departure, at different times.
   onMerge(siblings) {
+    this.known = Object.assign({}, ...siblings.map(({ state }) => state.known), this.known)
     const recorded = new Set(this.rows.map(({ node }) => node))
     for (const row of siblings.flatMap(({ state }) => state.rows)) {
       if (!recorded.has(row.node)) this.rows.push(row)

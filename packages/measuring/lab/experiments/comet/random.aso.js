@@ -8,5 +8,8 @@ export default {
     if (others.length === this.peers.length) this.peers.push(id)
     const draw = () => others.splice(Math.floor(Math.random() * others.length), 1)[0]
     return Array.from({ length: Math.min(OFFERED, others.length) }, draw)
+  },
+  onMerge(siblings) {
+    this.peers = [...new Set(siblings.flatMap(({ state }) => state.peers))]
   }
 }

@@ -58,12 +58,14 @@ export async function startHalley(
     if (request.kind === 'lookup') throw new Error('a node of Halley is asked for objects')
     if (request.kind === 'get') {
       const options = request.payload === undefined ? {} : { payload: payloadOf(request.payload) }
-      const { found, coordinator, context, value, siblings } = await node.get(request.key, options)
+      const result = await node.get(request.key, options)
+      const { found, coordinator, context } = result
       if (!found) return { coordinator, context, error: 'NOT_FOUND' }
-      if (request.isCollecting) return { answers: siblings?.map((one) => one.value) ?? [value ?? null] }
-      const known = { coordinator, context, versions: siblings?.length ?? 1 }
+      const answers = (result.siblings ?? [result]).map(({ value }) => value ?? null)
+      if (request.isCollecting) return { answers }
+      const known = { coordinator, context, versions: answers.length }
       if (code === undefined) return known
-      const { numbers, nodes } = contentOf(value ?? null, (text) => PEER_ID.test(text))
+      const { numbers, nodes } = contentOf(answers.at(-1) ?? null, (text) => PEER_ID.test(text))
       return { ...known, numbers, named: nodes }
     }
     const { coordinator, context } = await node.put(request.key, putOf(request))

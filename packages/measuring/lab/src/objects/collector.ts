@@ -3,6 +3,7 @@
 //
 // A collection gets every object. If the answer is a list, each item is a row, and counts as often as it occurs in any one answer. So later
 // collections, retries and concurrent versions repeat no row, and the object needs no cursor. Any other answer is one row of that collection.
+// Each sibling of an object answers for itself, and equal answers count once.
 import { setTimeout } from 'node:timers/promises'
 import { eachOf } from '@halley/clock'
 import { CountMap, isPlainObject, toJson, type Value } from '@halley/model'
@@ -16,7 +17,7 @@ export interface Collection {
   readonly isMeasured: boolean
 }
 
-/** The answer of each version of an object, the latest last, or else the code of the error. */
+/** The answer of each sibling of an object, or else the code of the error. */
 export type Reading = { readonly answers: readonly Value[] } | { readonly error: string }
 
 /** A line of an object's log that reports a failure. Its text begins with the error's code. */
@@ -34,7 +35,7 @@ interface NewRows {
   readonly rows: readonly ObjectRow['cells'][]
   /** Whether the rows are items of a list, which later answers may repeat. */
   readonly isList: boolean
-  /** The answer had none of the earlier rows. */
+  /** An answer had none of the earlier rows. */
   readonly hasGap: boolean
 }
 
@@ -93,14 +94,14 @@ export class Collector {
       const text = `${reading.error}: the object could not be read, so rows may be missing`
       return this.failed({ key: String(object), event: 'collect', text })
     }
-    const latest = reading.answers.at(-1) ?? []
+    const common = { object, collectedMs: at, isMeasured }
+    const others = reading.answers.filter((answer) => answer !== null && !Array.isArray(answer))
+    const distinct = new Map(others.map(cellsOf).map((cells) => [textOf(cells), cells]))
+    if (distinct.size > 0)
+      this.#observe({ ...common, rows: [...distinct.values()], isList: false, hasGap: false })
     const lists = reading.answers.filter((answer) => Array.isArray(answer))
-    const isList = Array.isArray(latest)
-    const { rows, hasGap } = isList
-      ? this.#newRows(object, lists)
-      : { rows: [cellsOf(latest)], hasGap: false }
-    if (rows.length > 0 || !this.#isRead.get(object))
-      this.#observe({ object, collectedMs: at, isMeasured, rows, isList, hasGap })
+    const { rows, hasGap } = this.#newRows(object, lists)
+    if (rows.length > 0 || !this.#isRead.get(object)) this.#observe({ ...common, rows, isList: true, hasGap })
   }
 
   /** Counts an observation that is already saved. */
@@ -173,17 +174,22 @@ export class Collector {
 
   #newRows(object: number, lists: readonly (readonly Value[])[]): Pick<NewRows, 'rows' | 'hasGap'> {
     const [taken, added] = [this.#takenOf(object), new CountMap<string>()]
-    const rows = lists.flatMap((list) => {
+    const rows: ObjectRow['cells'][] = []
+    let hasGap = false
+    for (const list of lists) {
       const counts = new CountMap<string>()
-      return list.map(cellsOf).filter((cells) => {
+      let hasEarlierRow = false
+      for (const cells of list.map(cellsOf)) {
         const text = textOf(cells)
         counts.add(text, 1)
-        const isNew = counts.of(text) > taken.of(text) + added.of(text)
-        if (isNew) added.add(text, 1)
-        return isNew
-      })
-    })
-    return { rows, hasGap: taken.total > 0 && rows.length > 0 && rows.length === lists.flat().length }
+        hasEarlierRow ||= taken.of(text) > 0
+        if (counts.of(text) <= taken.of(text) + added.of(text)) continue
+        added.add(text, 1)
+        rows.push(cells)
+      }
+      hasGap ||= taken.total > 0 && list.length > 0 && !hasEarlierRow
+    }
+    return { rows, hasGap }
   }
 }
 
