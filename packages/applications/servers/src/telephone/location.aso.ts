@@ -72,6 +72,9 @@ export default {
     for (const { state } of siblings)
       for (const [name, contact] of Object.entries(state.contacts))
         if (contact.until > (this.contacts[name]?.until ?? 0)) this.contacts[name] = contact
+    // Otherwise the timer would take the earlier side's time, and never remove the other side's phones.
+    const ends = Object.values(this.contacts).map(({ until }) => until)
+    if (ends.length > 0) comet.setTimer('end', { at: Math.max(...ends) })
     return this
   },
 

@@ -32,12 +32,14 @@ export class Users {
 
   async read(name: string): Promise<User | undefined> {
     if (!NAME.test(name)) return undefined
-    const { value, siblings } = await retried(() => this.#node.get<User>(keyOf(name)))
-    const users = siblings?.map((sibling) => sibling.value) ?? []
-    // After a split of the network the sides are merged at the next write.
-    const contacts = Object.assign({}, ...users.map((user) => user.contacts), value?.contacts)
+    const result = await retried(() => this.#node.get<User>(keyOf(name)))
+    // Siblings remain if releases with different code have created the user on both sides of a partition.
+    const users = (result.siblings ?? [result]).flatMap(({ value }) => value ?? [])
+    if (users.length === 0) return undefined
+    const digest = users.findLast((user) => user.digest !== '')?.digest ?? ''
+    const contacts = Object.assign({}, ...users.map((user) => user.contacts))
     // Registrations outlast the right to register.
-    return value && { ...value, contacts: this.#access.allows(name, 'write', name) ? contacts : {} }
+    return { digest, contacts: this.#access.allows(name, 'write', name) ? contacts : {} }
   }
 
   /** The user, with the password that it takes to register (`write`) or to call (`read`) under the name. The operator's list comes first. */

@@ -32,6 +32,20 @@ test('each side of a split network registers phones, and all are known after it'
   }
 })
 
+test('a user whom two releases have created apart has the password and the phones of both', async () => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1 })
+  const [here, there] = [network.nodes[0]!, network.nodes[1]!]
+  network.partition([here])
+  await network.advance('20s')
+  await new Users(here).change('ann', { contacts: { home: contact('home') } })
+  const value = { digest: 'secret', contacts: { car: contact('car') } }
+  await there.put('telephone/ann', { code: 'export default {}', value })
+  network.heal()
+  await network.advance('2m')
+  const { digest, contacts } = (await new Users(here).read('ann'))!
+  assert.deepEqual([digest, Object.keys(contacts).sort()], ['secret', ['car', 'home']])
+})
+
 test('registrations end, and a late request changes nothing', async () => {
   await using network = await createTestNetwork()
   const users = new Users(network.nodes[0]!)
