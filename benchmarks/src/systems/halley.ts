@@ -22,9 +22,10 @@ export const start: StartInMemory = async ({ bootstrap, data, quorum, checkout, 
     put: async (key, what, context) =>
       (await node.put(key, context === undefined ? what : { ...what, context })).context,
     get: async (key) => {
-      const { found, value, context } = await node.get(key)
-      if (!found) throw absent(key)
-      return { found: value, context }
+      const result = await node.get(key)
+      if (!result.found) throw absent(key)
+      // Overlapping puts conflict until the next one, and any of their values will do.
+      return { found: (result.siblings?.at(-1) ?? result).value, context: result.context }
     }
   })
   let dials = 0
