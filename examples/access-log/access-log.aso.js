@@ -4,7 +4,7 @@ const KEPT = 100 // reads
 const ASKED = 8 // nodes: the homes, and the first ones that replace a home when it is down
 
 export default {
-  value: null,
+  value: crdt.latest(null),
   everywhere: false,
   owner: '', // a user, or the node through which an unsigned put came
   origin: 0, // tells this object from one that a stranger made under the same key

@@ -51,6 +51,22 @@ test('news beyond the budget is passed down together later', async () => {
   )
 })
 
+test('after a merge, the root passes the news of both sides down', async () => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1, operatorKeys: OPERATORS })
+  const { nodes, advance } = network
+  await nodes[0]!.put('root', { ...signed, value: { children: ['leaf'] } })
+  await nodes[0]!.put('leaf', { ...signed, value: { parent: 'root' } })
+  await advance('1s')
+  network.partition([nodes[0]!])
+  await advance('20s')
+  for (const node of nodes) await publish(node, node.id)
+  network.heal()
+  await advance('3m')
+  const [root] = network.replicas<{ owed: string[] }>('root')[0]!.versions
+  assert.deepEqual(root!.state!.owed, [])
+  assert.deepEqual(Object.values((await nodes[0]!.get('leaf')).value as object).sort(), ['n0', 'n1'])
+})
+
 test('every leaf gets all news despite crashes and splits', async () => {
   for (const seed of ['1', '2']) {
     await using network = await createTestNetwork({ nodes: 8, seed, operatorKeys: OPERATORS })

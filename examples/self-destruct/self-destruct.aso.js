@@ -1,7 +1,7 @@
 // self-destruct.aso.js: a message that deletes itself soon after its first read.
 export default {
   text: 'Burn after reading.', // the state: replicated and versioned
-  reads: 0,
+  reads: crdt.counter(), // adds up the reads of both sides of a partition
   onPut() {
     comet.setTimer('burn', { after: '1d' }) // in case nobody reads it
   },

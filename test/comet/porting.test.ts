@@ -15,7 +15,7 @@ test("Comet's three programs", async (t) => {
   const put = async (key: string, code: string) =>
     JSON.stringify((await node.put(key, { code })).warnings ?? [])
 
-  assert.match(await put('counter', counter), /SIBLINGS_FULL/)
+  assert.equal(await put('counter', counter), '[]')
   for (const count of [1, 2]) assert.deepEqual((await node.get('counter')).value, ['Hello world!', count])
 
   assert.equal(await put('replication', replication), '[]')

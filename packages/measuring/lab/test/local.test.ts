@@ -76,7 +76,7 @@ depth: nodes
 nodes: 3
 duration: 2 s
 latency: { model: constant, roundTrip: 200 ms }
-workload: { objects: 1, puts: 30 %, lookups: 24 }`)
+workload: { objects: 1, puts: 50 %, lookups: 60 }`)
   const gets = lookups.filter(({ kind }) => kind === 'get')
   assert.deepEqual(
     gets.filter(({ ok }) => !ok),
