@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { WAYS } from '../src/cli/report.ts'
 import { survivorsOf } from './mutations/search.ts'
-import { BYSTANDERS, MUTATIONS, OPEN_NETWORK } from './mutations/table.ts'
+import { BYSTANDERS, MERGES, MUTATIONS, OPEN_NETWORK } from './mutations/table.ts'
 
 /** The faults of the ways of a request. */
 const SAMPLE = MUTATIONS.filter(({ way }) => way !== undefined)
@@ -16,9 +16,9 @@ test('each way of a request has a planted fault', () => {
   )
 })
 
-test('the simulator catches the fault of each way, of each defence of an open network, and of each bystander', async (t) => {
+test('the simulator catches the fault of each way, of each defence of an open network, of each bystander, and of each rule of merging', async (t) => {
   const survivors = await survivorsOf(
-    [...SAMPLE, ...OPEN_NETWORK, ...BYSTANDERS],
+    [...SAMPLE, ...OPEN_NETWORK, ...BYSTANDERS, ...MERGES],
     (line) => t.diagnostic(line),
     300
   )

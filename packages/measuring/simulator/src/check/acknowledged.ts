@@ -25,7 +25,7 @@ import {
   type VersionVector
 } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
-import { COLLECTING } from '../world/programs.ts'
+import { COLLECTING, MERGING } from '../world/programs.ts'
 import { everHeld, lostHolders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { missesReceipt, overtaken } from './once.ts'
@@ -45,22 +45,28 @@ import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 export const acknowledged: Checker = (story, plan) => {
   const tags = new TagHistory(story)
   const isSafe = safetyOfWrites(story, plan, tags)
-  const absences = new Absences(story, plan)
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     const tag = tagOf(operation.request)
     if (success?.op !== 'put' || tag === undefined) return []
     const dot = success.dots.at(-1)
     const { key } = operation.request
-    if (dot === undefined || isSafe(operation, dot)) return []
+    if (dot === undefined || isSafe(operation, dot) || isLossExcused(story, plan, key, dot)) return []
     const lost = lostHolders(story, key, dot)
-    if (lost.length >= quorumOf(plan, key).w) return []
-    const others = [...story.nodes].filter((node) => !lost.includes(node) && everHeld(story, node, key, dot))
-    if (lost.length > 0 && others.length > 0 && others.every((node) => absences.wasAway(node))) return []
     const missing = tags.isHeld(key, tag) ? 'cannot be read, though a disk has it' : 'is lost'
     const message = `${tag}, acknowledged by call ${operation.call} as ${nameOf(key, dot)}, ${missing}; lost holders: ${lost.join(' ') || 'none'}`
     return [{ check: 'acknowledged', message, at: operation.answers[0]?.at ?? operation.askedAt }]
   })
+}
+
+/** Whether too many of the nodes that held the write have lost it. */
+export function isLossExcused(story: Story, plan: Plan, key: Key, dot: Dot): boolean {
+  const lost = lostHolders(story, key, dot)
+  if (lost.length === 0) return false
+  if (lost.length >= quorumOf(plan, key).w) return true
+  const absences = new Absences(story, plan)
+  const others = [...story.nodes].filter((node) => !lost.includes(node) && everHeld(story, node, key, dot))
+  return others.length > 0 && others.every((node) => absences.wasAway(node))
 }
 
 /** Whether the coordinator's clock had reached `time`, and it had no way to compare that clock with another since its start. */
@@ -176,13 +182,17 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
       // A tombstone has to cover the write (its "burial"), unless this run prunes entries of vectors, so that it may not cover it any more.
       return meant && (tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, plan))
     }
-    // A COLLECTING program adds each put to its state, so no put replaces another. No get of `failing` succeeds, so its tags cannot be seen.
-    if (request.op !== 'put' || (program !== undefined && COLLECTING.has(program))) return false
-    const hasSeen =
-      request.context !== undefined &&
-      covers(request.context) &&
-      (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
-    if (!hasSeen && !overwrites(by, write, dot)) return false
+    if (request.op !== 'put') return false
+    const isCovered = request.context !== undefined && covers(request.context)
+    if (program !== undefined && COLLECTING.has(program)) {
+      // Such a program adds each put to its state. Only the resolution of a conflict discards any.
+      const isSibling = tags.hadSeenAsSibling(by.client, key, tag, by.askedAt)
+      if (MERGING.has(program) || !request.update || !isCovered || !isSibling) return false
+    } else {
+      // No get of `failing` succeeds, so its tags cannot be seen.
+      const hasSeen = isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
+      if (!hasSeen && !overwrites(by, write, dot)) return false
+    }
     // A version that was superseded within a shared commit has reached no disk, so only its answer names it.
     const success = successOf(by)
     const dots = [

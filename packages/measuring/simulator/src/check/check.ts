@@ -8,8 +8,9 @@ import { budgets } from './budgets.ts'
 import { buried } from './buried.ts'
 import { bystanders } from './bystanders.ts'
 import { causality } from './causality.ts'
+import { conflicts } from './conflicts.ts'
 import { convergence, healing, merged, single } from './convergence.ts'
-import { counted } from './counted.ts'
+import { counted, increments } from './counted.ts'
 import { creation, creator } from './creation.ts'
 import { dots } from './dots.ts'
 import { durability } from './durability.ts'
@@ -52,6 +53,8 @@ const CHECKERS: readonly Checker[] = [
   causality,
   serial,
   counted,
+  increments,
+  conflicts,
   once,
   replacing,
   creation,

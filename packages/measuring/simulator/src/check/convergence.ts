@@ -129,8 +129,8 @@ function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, pla
   return operations.every(({ askedAt }) => askedAt >= story.formedAt)
 }
 
-/** The number of different values. Two coordinators may have carried out the same put, which counts once. */
+/** The number of versions. Equal ones count once if the same requests have made them. */
 function countValues(siblings: readonly Sibling[]): number {
   const values = siblings.filter(({ kind }) => kind === 'value')
-  return new Set(values.map(({ state }) => Buffer.from(state).toString('latin1'))).size
+  return new Set(values.map(({ requests, state }) => `${requests} ${state.toHex()}`)).size
 }

@@ -1,10 +1,12 @@
-// Checks that a part of an object which one side has left alone never beats the other side's change. It follows the test object `diary`
-// (world/diary.ts), whose state lists the changes that it has seen, so it needs to know nothing of how nodes merge.
+// Checks how timers, lifetimes, quorums and code merge (docs/build/objects/concurrent.md). It follows
+// the test object `diary` (world/diary.ts), whose state says which values they may have.
 //
-// 1. Once versions are merged, each timer, the lifetime and the quorum have the value of their last change. Of concurrent changes, any may win.
+// 1. Once versions are merged, each timer and the quorum have the value of their last change. Of
+//    concurrent changes, any may win, except that setting a timer beats clearing it. A timer that has
+//    run without the other side's request is due again. The lifetime is that of the longest side.
 // 2. No timer runs at a time from which it was moved or cleared by a version that the node holds.
 // 3. Replaced code answers no get that knows of the deploy.
-import { type Dot, decodeValue, type Key, type Sibling } from '@halley/model'
+import { type Dot, decodeValue, type Key, type Millis, type Sibling } from '@halley/model'
 import { EPOCH_MS } from '../world/clock.ts'
 import {
   type Diary,
@@ -31,13 +33,13 @@ export const parts: Checker = function* (story, plan) {
     // Objects that were created independently have no common ancestor.
     if (new Set(origins).size > 1) continue
     // Later versions inherit a fault, so only the first of each kind is reported.
-    yield* staleParts(stores).take(1)
+    yield* staleParts(story, stores).take(1)
     yield* staleTicks(story, key).take(1)
     yield* staleCode(story, key, stores).take(1)
   }
 }
 
-function* staleParts(stores: readonly Stored[]): Generator<Violation> {
+function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Violation> {
   for (const { node, key, record, at } of stores) {
     const [version, ...others] = record.siblings
     if (version?.kind !== 'value' || others.length > 0) continue
@@ -45,11 +47,17 @@ function* staleParts(stores: readonly Stored[]): Generator<Violation> {
     for (const part of PARTS) {
       const allowed = latestValues(diary, part)
       const value = valueIn(version, part)
-      if (allowed.includes(value)) continue
-      const message = `${node} holds ${nameOf(key, version.dot)}, whose "${part}" is ${value}, although it was last changed to ${allowed.join(' or ')}`
+      if (allowed.includes(value) || (part === 'soon' && isPostponed(value, allowed, clocks.latest(at))))
+        continue
+      const message = `${node} holds ${nameOf(key, version.dot)}, whose "${part}" is ${value}, although it should be ${allowed.join(' or ')}`
       yield { check, message, at }
     }
   }
+}
+
+/** A merge gives a timer that has to run again a new time. */
+function isPostponed(due: Millis, allowed: readonly number[], now: Millis): boolean {
+  return allowed.some((first) => first !== UNSET && first <= now && first < due)
 }
 
 function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {

@@ -58,6 +58,8 @@ export class TagHistory {
   readonly #versions = new Map<string, Map<string, FirstStored>>()
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
+  /** The same, for gets that had several replies. */
+  readonly #seenAsSibling = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
   readonly #tombstones = new Map<Key, VersionVector[]>()
   readonly #only: Story['only']
@@ -99,6 +101,10 @@ export class TagHistory {
     return (this.#seen.get(`${client} ${key} ${tag}`) ?? Number.POSITIVE_INFINITY) <= at
   }
 
+  hadSeenAsSibling(client: string, key: Key, tag: string, at: Millis): boolean {
+    return (this.#seenAsSibling.get(`${client} ${key} ${tag}`) ?? Number.POSITIVE_INFINITY) <= at
+  }
+
   /** The context of the first record with a tombstone that covers this write. */
   burialOf(key: Key, dot: Dot): VersionVector | undefined {
     return this.#tombstones.get(key)?.find((vector) => knows(vector, dot))
@@ -126,6 +132,7 @@ export class TagHistory {
     const at = operation.answers[0]?.at ?? askedAt
     for (const tag of success.replies.flatMap(({ value }) => tagsIn(value))) {
       this.#see(`${client} ${key} ${tag}`, at)
+      if (success.replies.length > 1) this.#seenAsSibling.getOrInsert(`${client} ${key} ${tag}`, at)
       if (phase === 'last look') this.#readable.add(`${key} ${tag}`)
     }
     if (phase === 'last look') this.#keysRead.add(key)

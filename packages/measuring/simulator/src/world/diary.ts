@@ -17,8 +17,10 @@ export type Note = {
   readonly part: Part
   /** A timer's due time, the steps of the lifetime, or the R of the quorum. */
   readonly value: number
-  /** An event that knew this change has changed the part again. */
+  /** A request that knew this change has changed the part again, or a longer lifetime has won. */
   readonly isReplaced: boolean
+  /** The timer that this change has set has run, and need not run again. */
+  readonly hasRun: boolean
 }
 
 export type Diary = {
@@ -32,13 +34,17 @@ export type Diary = {
 /** The quorum of a new diary. Each side of a partition can write it. */
 export const DIARY_QUORUM = { n: 3, r: 1, w: 1 }
 
-const FIRST_NOTES = PARTS.map(
-  (part): Note => ({ id: part, part, value: part === 'quorum' ? DIARY_QUORUM.r : UNSET, isReplaced: false })
-)
+const FIRST_NOTES = PARTS.map((part): Note => newNote(part, part, part === 'quorum' ? DIARY_QUORUM.r : UNSET))
 
-/** The values of the part's changes that no other change has replaced. There are several only if they were concurrent. */
+/** The values that the part may have. There are several only after concurrent changes. */
 export function latestValues({ notes }: Diary, part: Part): number[] {
-  return notes.filter((note) => note.part === part && !note.isReplaced).map(({ value }) => value)
+  const values = notes.filter((note) => note.part === part && isInForce(note)).map(({ value }) => value)
+  // Setting a timer beats clearing it.
+  return values.length === 0 ? [UNSET] : values
+}
+
+function isInForce({ value, isReplaced, hasRun }: Note): boolean {
+  return value !== UNSET && !isReplaced && !hasRun
 }
 
 /** The diary in a state. It leaves out `replication`, which would otherwise be applied again by each event. */
@@ -68,7 +74,7 @@ export function diaryHandlers(release: number) {
       const reply = { items: diary.items, origins: diary.origins, release }
       return payload === undefined ? { reply } : { reply, ...change(diary, now, seed()) }
     },
-    onTimer: ({ state, seed }: Event) => ({ state: withNote(diaryOf(state), 'soon', UNSET, seed()) }),
+    onTimer: ({ state }: Event) => ({ state: afterTick(diaryOf(state)) }),
     onMerge: ({ siblings }: Event) => ({ state: united(siblings.map(diaryOf)) })
   }
 }
@@ -98,19 +104,51 @@ function drawValue(prng: Prng, part: Part, now: Millis): number {
 
 function withNote(diary: Diary, part: Part, value: number, seed: string): Diary {
   const earlier = diary.notes.map((note) => (note.part === part ? { ...note, isReplaced: true } : note))
-  return { ...diary, notes: [...earlier, { id: idOf(seed), part, value, isReplaced: false }] }
+  return { ...diary, notes: [...earlier, newNote(idOf(seed), part, value)] }
+}
+
+function newNote(id: string, part: Part, value: number): Note {
+  return { id, part, value, isReplaced: false, hasRun: false }
+}
+
+function afterTick(diary: Diary): Diary {
+  const notes = diary.notes.map((note) =>
+    note.part === 'soon' && isInForce(note) ? { ...note, hasRun: true } : note
+  )
+  return { ...diary, notes }
 }
 
 // All is sorted, so that two nodes that unite the same diaries get equal results.
 function united(diaries: readonly Diary[]): Diary {
-  const notes = new Map<string, Note>()
-  for (const note of diaries.flatMap((diary) => diary.notes))
-    if (note.isReplaced || !notes.has(note.id)) notes.set(note.id, note)
+  const longest = Math.max(...diaries.map(lifetimeOf))
+  const byId = Map.groupBy(
+    diaries.flatMap((diary) => diary.notes),
+    ({ id }) => id
+  )
+  const notes = [...byId.values()].map((copies): Note => {
+    const note = copies[0] as Note
+    if (note.part === 'lifetime') return { ...note, isReplaced: note.value !== longest }
+    return { ...note, isReplaced: copies.some((one) => one.isReplaced), hasRun: hasRunForAll(note, diaries) }
+  })
   return {
     items: [...new Set(diaries.flatMap(({ items }) => items))].sort(),
     origins: [...new Set(diaries.flatMap(({ origins }) => origins))].sort(),
-    notes: [...notes.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
+    notes: notes.sort((a, b) => (a.id < b.id ? -1 : 1))
   }
+}
+
+function lifetimeOf(diary: Diary): number {
+  return Math.max(...latestValues(diary, 'lifetime')) || Number.POSITIVE_INFINITY
+}
+
+/** Whether a side has run the timer, and knows each request of the sides where it has yet to run. */
+function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
+  const requestsOfWaiting = diaries
+    .filter(({ notes }) => notes.some((note) => note.id === id && isInForce(note)))
+    .flatMap(({ notes }) => notes)
+  return diaries
+    .filter(({ notes }) => notes.some((note) => note.id === id && note.hasRun))
+    .some(({ notes }) => requestsOfWaiting.every((request) => notes.some((note) => note.id === request.id)))
 }
 
 function idOf(seed: string): string {

@@ -258,7 +258,7 @@ export type Program = keyof typeof PROGRAMS & string
 /** The password with which `veto` can be deleted. */
 export const PASSWORD = 'open'
 
-/** Programs that add what is put to what is there. A put never supersedes another one, whatever its context. */
+/** Programs that add what is put to what is there. A put discards others only if it resolves a conflict. */
 export const COLLECTING: ReadonlySet<Program> = new Set([
   'set',
   'cart',

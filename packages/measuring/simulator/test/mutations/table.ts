@@ -789,10 +789,10 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'loses the timers of versions when it merges them',
-    caughtBy: 147,
+    caughtBy: 'diaries-across-a-partition.txt',
     file: 'dht/model/src/record/reconcile.ts',
-    find: 'withTimers(version, mergedTimers({ ...group, merged }))',
-    replace: 'withTimers(version, [])'
+    find: 'version = withTimers(version, timers)',
+    replace: 'version = withTimers(version, [])'
   },
   {
     what: 'never reads the timers from its disk',
@@ -859,6 +859,58 @@ export const BYSTANDERS: readonly Mutation[] = [
     file: 'ordered/order/src/origin/status-poll.ts',
     find: 'isFollowed(node, reports)',
     replace: 'true'
+  }
+]
+
+export const MERGES: readonly Mutation[] = [
+  {
+    what: 'counts the equal results of different requests as one',
+    caughtBy: 'conflicts-across-a-partition.txt',
+    file: 'dht/model/src/record/reconcile.ts',
+    find: 'a.requests === b.requests &&',
+    replace: ''
+  },
+  {
+    what: 'claims one value for conflicting versions',
+    caughtBy: 'conflicts-across-a-partition.txt',
+    file: 'dht/objects/src/events/get.ts',
+    find: 'areAllBlind(deciding))',
+    replace: 'true)'
+  },
+  {
+    what: 'takes plain values without a context for a conflict',
+    caughtBy: 'conflicts-across-a-partition.txt',
+    file: 'dht/objects/src/events/get.ts',
+    find: 'areAllBlind(deciding))',
+    replace: 'false)'
+  },
+  {
+    what: 'lets the latest plain value win although it has a context',
+    caughtBy: 'conflicts-across-a-partition.txt',
+    file: 'dht/objects/src/requests-of-state.ts',
+    find: 'replacesUnseen(request) && ',
+    replace: ''
+  },
+  {
+    what: 'takes the earliest plain value for the value',
+    caughtBy: 'conflicts-across-a-partition.txt',
+    file: 'dht/model/src/record/siblings.ts',
+    find: 'a.writtenAt - b.writtenAt',
+    replace: 'b.writtenAt - a.writtenAt'
+  },
+  {
+    what: 'ends a concurrent write with the shorter lifetime',
+    caughtBy: 'diaries-across-a-partition.txt',
+    file: 'dht/model/src/record/reconcile.ts',
+    find: '(haveOneState ? [] : writers)',
+    replace: '[]'
+  },
+  {
+    what: 'does not run a timer again for a write that it has missed',
+    caughtBy: 'diaries-across-a-partition.txt',
+    file: 'dht/model/src/record/reconcile.ts',
+    find: 'return hasRun && ',
+    replace: 'return false && '
   }
 ]
 
@@ -1319,6 +1371,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...MEMBERSHIP,
   ...TIMERS,
   ...BYSTANDERS,
+  ...MERGES,
   ...BUDGETS,
   ...CALLS,
   ...LEASES,
