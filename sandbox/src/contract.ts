@@ -168,6 +168,7 @@ export type Action =
       readonly declaration?: Value
       /** The entries that any other event has written, as pairs of a container's path and its keys. */
       readonly written?: Value
+      /** In a merge: the author has written no onMerge. */
       readonly isDefault?: Value
     }
   /** Answers a caller of this or an earlier event, identified by its capability. */
