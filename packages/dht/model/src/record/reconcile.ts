@@ -62,9 +62,11 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 export function shareSettings(versions: Versions): Versions {
   const withCode = changeFamilies(versions, familiesOf, shareCode)
   return changeFamilies(withCode, undeletedFamiliesOf, (family) => {
-    const [lasting, donors] = [lifetimeDonors(family), donorsOf(family, 'quorum')]
+    const [writers, lasting] = [writersAmong(family), donorsOf(family, 'lifetime')]
+    const donors = donorsOf(family, 'quorum')
     const members = family.map((version) => {
-      const own = withLifetimeOf(version, lasting)
+      const keepsLifetime = writers.length === 0 && lasting.includes(version)
+      const own = keepsLifetime ? version : withLifetimeOf(version, [...lasting, ...writers])
       return donors.includes(version) ? own : withQuorumOf(own, donors)
     })
     return shareTimers(members)
@@ -90,19 +92,16 @@ function donorsOf(versions: Versions, setting: 'lifetime' | 'quorum'): Versions 
   return current.every(isRemnant) ? current : current.filter((version) => !isRemnant(version))
 }
 
-/** The versions whose longest lifetime applies. One side's shorter lifetime must not end another's write. */
-function lifetimeDonors(versions: Versions): Versions {
+/** The sides that have changed the state, if there are several. One's shorter lifetime must not end another's write. */
+function writersAmong(versions: Versions): Versions {
   const isBehind = (version: Sibling): boolean =>
     versions.some((other) => hasStateOf(other, version) && !hasStateOf(version, other))
   const writers = versions.filter((version) => !isBehind(version))
-  const haveOneState = writers.every((version) => hasStateOf(version, writers[0] as Sibling))
-  return [...donorsOf(versions, 'lifetime'), ...(haveOneState ? [] : writers)]
+  return writers.every((version) => hasStateOf(version, writers[0] as Sibling)) ? [] : writers
 }
 
-function withLifetimeOf(version: Sibling, donors: Versions): Sibling {
-  const { expiresAt: own, ...rest } = version
-  const expiresAt = latestExpiry(donors)
-  return expiresAt === own ? version : { ...rest, ...defined({ expiresAt }) }
+function withLifetimeOf({ expiresAt: _, ...version }: Sibling, donors: Versions): Sibling {
+  return { ...version, ...defined({ expiresAt: latestExpiry(donors) }) }
 }
 
 /** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
@@ -122,18 +121,12 @@ function shareTimers(family: Versions): Versions {
   return family.map((version) => {
     if (settings.every(({ current }) => current.includes(version))) return version
     const timers = settings.flatMap(
-      (setting) => (keepsOwnTimer(version, setting) ? timerNamed(version, setting.name) : setting.timer) ?? []
+      ({ name, current, timer }) => (current.includes(version) ? timerNamed(version, name) : timer) ?? []
     )
     // A version without room for its relatives' new timers leaves those to them.
     const own = timers.filter(({ name }) => timerNamed(version, name) !== undefined)
     return withTimers(version, timers.length <= TIMERS ? timers : own)
   })
-}
-
-/** A timer that the other side has set again, and has run since, was not cleared. It has yet to run for a version that stays apart. */
-function keepsOwnTimer(version: Sibling, { name, current, furthest, timer }: MergedTimer): boolean {
-  const hasRun = (other: Sibling): boolean => timerHistoryOf(historyOf(other), name).advanced !== undefined
-  return current.includes(version) || (timer === undefined && furthest.every(hasRun))
 }
 
 interface MergedTimer {
@@ -147,20 +140,25 @@ interface MergedTimer {
 
 function timerAmong(versions: Versions, name: string): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
-  const kept = current.filter((version) => !current.some((other) => hasSkipped(version, other, name)))
+  const hasSkipped = (version: Sibling, other: Sibling): boolean => hasRunWithout(version, other, name)
+  const kept = current.filter(
+    (version) => !current.some((other) => isFurther(version, other, name) && hasSkipped(version, other))
+  )
   const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
-  const [timer] = mergeTimers(furthest.flatMap(timersOf).filter((one) => one.name === name))
-  return { name, current, furthest, timer }
+  const merged = (from: Versions) => mergeTimers(from.flatMap(timersOf).filter((one) => one.name === name))[0]
+  // A side may have set the timer again before it ran.
+  const skipped = versions.filter((other) => furthest.every((version) => hasSkipped(version, other)))
+  return { name, current, furthest, timer: merged(furthest) ?? merged(skipped) }
 }
 
 /** Whether a one-shot timer has run on the version without a write of `other`, where it is still to run. */
-function hasSkipped(version: Sibling, other: Sibling, name: string): boolean {
-  const waiting = timerNamed(other, name)
-  if (waiting === undefined || waiting.every !== undefined || !isFurther(version, other, name)) return false
+function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean {
+  const [waiting, history] = [timerNamed(other, name), historyOf(version)]
+  if (waiting === undefined || waiting.every !== undefined) return false
+  if (timerHistoryOf(history, name).advanced === undefined) return false
   // If the timer was not due yet, another tick has postponed it.
-  const hasRun = timerNamed(version, name) === undefined || waiting.due <= version.writtenAt
-  const { ancestors } = historyOf(version)
-  return hasRun && !hasStateOf(version, other) && !writesOf(other).every((write) => hasDot(ancestors, write))
+  if (timerNamed(version, name) !== undefined && waiting.due > version.writtenAt) return false
+  return !hasStateOf(version, other) && writesOf(other).some((write) => !hasDot(history.ancestors, write))
 }
 
 /** The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its ticks have advanced. */
@@ -314,7 +312,7 @@ export function combine(group: StateGroup, merged?: Uint8Array): Sibling {
   // A remnant that has taken in a client's write is a remnant no more.
   const { lineage: _, ...underived } = host
   let version = isRemnant(host) && !members.every(isRemnant) ? underived : host
-  version = withLifetimeOf(version, lifetimeDonors(members))
+  version = withLifetimeOf(version, [...donorsOf(members, 'lifetime'), ...writersAmong(members)])
   version = withQuorumOf(version, donorsOf(members, 'quorum'))
   const timers = timerNamesIn(members).flatMap((name) => timerAmong(members, name).timer ?? [])
   version = withTimers(version, timers)
