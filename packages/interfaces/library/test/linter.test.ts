@@ -1,7 +1,6 @@
 // A node lints the code of strangers, so the work has to stay within its limits. aso/test/lint.test.ts shows that it is linear.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { HalleyError } from '@halley/local-client'
 import { Linter } from '../src/api/linter.ts'
 
 const write = async () => ({ versions: ['a:1'] }) as never
@@ -21,10 +20,8 @@ function program(name: string, characters: number): string {
 const messagesOf = ({ warnings = [] }: { warnings?: readonly { message: string }[] }) =>
   warnings.map(({ message }) => message.split(/[,:]/)[0])
 
-const inspect = () => Promise.reject(new HalleyError('TIMEOUT', 'no answer'))
-
 test('a program of 64 KiB is checked whole, whatever the node has checked before', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   const names = Array.from({ length: 12 }, (_, at) => `v${at}`)
   const results = await Promise.all(names.map((name) => put('key', { code: program(name, 65_536), address })))
   assert.deepEqual(
@@ -34,7 +31,7 @@ test('a program of 64 KiB is checked whole, whatever the node has checked before
 })
 
 test('larger code is stored, and its result says that it was not checked. A source map counts only above 512 KiB', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   const mapped = (length: number) => `${program('v', 1_000)}\n//# sourceMappingURL=${'a'.repeat(length)}\n`
   for (const code of [program('v', 65_537), mapped(524_288)]) {
     const result = await put('key', { code, address })
@@ -59,7 +56,7 @@ function turnCounter(t: TestContext) {
 }
 
 test('during a flood, the event loop turns between any two checks, and the clients take turns', async (t) => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   const counter = turnCounter(t)
   const ended = new Map<number, string>()
   const start = (name: string, from: string) =>
@@ -69,7 +66,7 @@ test('during a flood, the event loop turns between any two checks, and the clien
 })
 
 test('while a large program is checked, the node is free to answer others', async (t) => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   await put('key', { code: program('small', 1_000), address })
   const counter = turnCounter(t)
   await put('key', { code: program('large', 50_000), address })
@@ -77,20 +74,20 @@ test('while a large program is checked, the node is free to answer others', asyn
 })
 
 test('the code of a client that has hung up is not checked', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   const code = program('v', 1_000)
   assert.deepEqual(messagesOf(await put('key', { code, address, signal: AbortSignal.abort() })), [])
   assert.deepEqual(messagesOf(await put('key', { code, address })), ['comet.v does not exist'])
 })
 
 test('the text shows a misspelt handler that the syntax hides, and no warning appears twice', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   for (const code of ['export default (() => ({ onget() {} }))()', 'export default { onget() {} }'])
     assert.deepEqual(messagesOf(await put('key', { code, address })), ['onget is not a handler'])
 })
 
 test('a long list of warnings says how many it omits', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write, inspect })
+  const { put } = new Linter().around({ put: write, deploy: write })
   const code = `export default { ${Array.from({ length: 23 }, (_, at) => `onEvent${at}() {}`)} }`
   const { warnings = [] } = await put('key', { code, address: '192.0.2.1' })
   assert.deepEqual(warnings.slice(20), [{ message: '"halley try" shows 3 more of these warnings' }])
@@ -98,13 +95,13 @@ test('a long list of warnings says how many it omits', async () => {
 
 test('a write that fails keeps its error', async () => {
   const refuse = () => Promise.reject(new Error('refused'))
-  const { deploy } = new Linter().around({ put: refuse, deploy: refuse, inspect })
+  const { deploy } = new Linter().around({ put: refuse, deploy: refuse })
   await assert.rejects(deploy('key', { code: program('v', 1_000) }), /^Error: refused$/)
 })
 
-test('a deploy warns of a counter if the lifetime of its object cannot be read', async (t) => {
+test('a deploy warns of a counter of gets', async (t) => {
   t.mock.method(console, 'warn', () => {})
-  const { deploy } = new Linter().around({ put: write, deploy: write, inspect })
+  const { deploy } = new Linter().around({ put: write, deploy: write })
   const { warnings } = await deploy('k', { code: 'export default { n: 0, onGet() { return ++this.n } }' })
-  assert.match(JSON.stringify(warnings), /SIBLINGS_FULL/)
+  assert.match(JSON.stringify(warnings), /CONFLICT/)
 })

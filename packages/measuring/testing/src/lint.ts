@@ -9,7 +9,7 @@ const CACHED_SOURCES = 64
 const cache = new LruMap<string, Findings>(CACHED_SOURCES)
 
 /** The store, with warnings in the results of its `put` and `deploy`. */
-export function linted<Store extends Pick<HalleyNode, 'put' | 'deploy' | 'inspect'>>(
+export function linted<Store extends Pick<HalleyNode, 'put' | 'deploy'>>(
   store: Store,
   kind?: { readonly isOrdered: boolean }
 ): Store {

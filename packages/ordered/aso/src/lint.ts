@@ -29,13 +29,11 @@ export interface Warning {
   /** The position in the source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number
-  /** It applies only to an always-writable object without a lifetime. */
-  readonly isAboutSiblings?: true
   /** It applies only to an always-writable object. */
   readonly isAboutMerges?: true
 }
 
-interface Finding extends Pick<Warning, 'message' | 'isAboutSiblings' | 'isAboutMerges'> {
+interface Finding extends Pick<Warning, 'message' | 'isAboutMerges'> {
   readonly at?: Node | undefined
 }
 
@@ -404,12 +402,18 @@ function faultyMerge({ scopes, exported }: ObjectModule, merges: boolean): Findi
   }))
 }
 
-/** Code with one of these names merges its siblings, or ends them. */
-const ENDS_SIBLINGS = /^(?:onMerge|crdt|deleteSelf|lifetime)$/
-
-/** Finds a counter of gets in the state of an object that never merges. Both sides of a partition count, and nothing joins their versions again. */
+/** Finds a counter of gets that has no crdt type, in an object without an onMerge. Mere reads on both sides of a partition then conflict. */
 function unmergedCounter(module: ObjectModule): Finding[] {
-  if (module.nodes.some((node) => ENDS_SIBLINGS.test(lastNameIn(node)))) return []
+  const mentions = (name: string) => module.nodes.some((node) => lastNameIn(node) === name)
+  if (mentions('onMerge')) return []
+  const hasTypes = mentions('crdt')
+  // A type may come from any expression, so beside types only a field such as `n: 0` is known to have none.
+  const isUntyped = (target: Node | undefined): boolean => {
+    if (!hasTypes) return true
+    const isField = target !== undefined && isMember(target) && module.isState(target.object)
+    const member = isField ? module.members.get(lastNameIn(target)) : undefined
+    return member !== undefined && module.resolve(member).type === 'NumericLiteral'
+  }
   const counts = (node: Node): boolean => {
     if (node.type !== 'AssignmentExpression') return node.type === 'UpdateExpression'
     const { operator, left, right } = node
@@ -427,10 +431,11 @@ function unmergedCounter(module: ObjectModule): Finding[] {
     return parent?.type === 'BinaryExpression' && /^[<>]=?$/.test(parent.operator)
   }
   const at = nodesRunByGet(module).find(
-    (node) => counts(node) && !hasLimit(node) && module.isState(module.changedBy(node))
+    (node) =>
+      counts(node) && !hasLimit(node) && module.isState(module.changedBy(node)) && isUntyped(targetOf(node))
   )
-  return at === undefined ? [] : [{ message: UNMERGED_COUNTER, at, isAboutSiblings: true }]
+  return at === undefined ? [] : [{ message: UNMERGED_COUNTER, at, isAboutMerges: true }]
 }
 
 const UNMERGED_COUNTER =
-  'onGet counts in `this` and there is no onMerge, so each partition can leave siblings for good, until gets fail with SIBLINGS_FULL: declare the field as crdt.counter(), add an onMerge, count in `local`, or store the object as ordered'
+  'onGet counts in `this` and there is no onMerge, so gets on both sides of a partition conflict, and later ones fail with CONFLICT: declare the field as crdt.counter(), add an onMerge, count in `local`, or store the object as ordered'

@@ -164,7 +164,7 @@ test('crdt fields count as a merge: they end the warning about siblings, and nee
       .join('\n')
   assert.match(messagesOf('0', []), /declare the field as crdt\.counter\(\)/)
   const declared = messagesOf('crdt.counter()', ['onMerge', 'on(crdt)'])
-  assert.doesNotMatch(declared, /SIBLINGS_FULL|on\(crdt\)/)
+  assert.doesNotMatch(declared, /CONFLICT|on\(crdt\)/)
   assert.match(declared, /clears a timer/)
   const source = `import { comet, crdt } from 'halley-dht/object'
     export default class Queue { jobs = crdt.set(); stop() { comet.clearTimer('next') } }`

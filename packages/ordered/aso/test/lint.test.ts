@@ -76,10 +76,10 @@ test('correct code gives none', () => {
     assert.deepEqual(messages(code), [], code)
 })
 
-test('a counter of gets gathers siblings, unless something merges or ends them', () => {
+test('a counter of gets conflicts, unless it has a type or an onMerge', () => {
   const gathers = (body: string, more = '') =>
     warningsOf(`export default { onGet() { ${body} }, ${more} }`, [], { withSiblings: true }).some(
-      ({ isAboutSiblings }) => isAboutSiblings
+      ({ isAboutMerges }) => isAboutMerges
     )
   for (const body of [
     'this.n++',
@@ -98,8 +98,10 @@ test('a counter of gets gathers siblings, unless something merges or ends them',
     'if (++this.n >= 3) this.text = null'
   ])
     assert.ok(!gathers(body), body)
-  for (const more of ['onMerge() {}', 'onTimer() { comet.deleteSelf() }', 'replication: { lifetime: "1h" }'])
-    assert.ok(!gathers('this.n++', more), more)
+  for (const more of ['onMerge() {}', 'n: crdt.counter()']) assert.ok(!gathers('this.n++', more), more)
+  assert.ok(!gathers('this.by.n++', 'n: 0, by: { n: crdt.counter() }'))
+  for (const more of ['n: 0, tags: crdt.set()', 'replication: { lifetime: "1h" }'])
+    assert.ok(gathers('this.n++', more), more)
 })
 
 test('a warning names its place, and handlers that only loading shows are checked, too', () => {

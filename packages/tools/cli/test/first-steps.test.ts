@@ -84,7 +84,7 @@ test('a node', async (t) => {
   await t.test('warns of siblings only where an object can have them', async () => {
     const file = join(temporaryFolder(t), 'fix.aso.js')
     await writeFile(file, 'export default { n: 0, onGet() { this.n++ } }')
-    assert.match((await ask('deploy', 'box', file)).err, /onGet counts.*SIBLINGS_FULL/)
+    assert.match((await ask('deploy', 'box', file)).err, /onGet counts.*CONFLICT/)
     const { out, err } = await ask('deploy', 'tried', file, '--dry-run', '--json')
     assert.deepEqual([JSON.parse(out).warnings.length, err], [1, ''])
     assert.match((await ask('put', 'counter', '--code', file)).err, /fix\.aso\.js:1:\d+: onGet counts/)

@@ -7,14 +7,7 @@ import type { Warning } from '@halley/aso/lint'
 import type { PutOptions } from '@halley/local-client'
 import { isBundle, LruMap, sourceOf } from '@halley/model'
 import type { LintWorker } from './lint-worker.ts'
-import {
-  type Findings,
-  findingsOf,
-  type LintedStore,
-  programIn,
-  type Writes,
-  withWarnings
-} from './warnings.ts'
+import { type Findings, findingsOf, programIn, type Writes, withWarnings } from './warnings.ts'
 
 /** A program of this size takes about 10 ms. Larger ones go to a thread, which takes far longer to start, and ends when it is idle. */
 const INLINE_CHARACTERS = 4 * 1024
@@ -27,7 +20,7 @@ export class Linter {
   #queue: Promise<unknown> = Promise.resolve()
   #worker: LintWorker | undefined
 
-  around(store: LintedStore, kind?: { readonly isOrdered: boolean }): Writes {
+  around(store: Writes, kind?: { readonly isOrdered: boolean }): Writes {
     return withWarnings(store, (code, options) => this.#cache.get(code) ?? this.#inTurn(code, options), kind)
   }
 

@@ -1,13 +1,12 @@
 // Adds the linter's findings to the result of a put or a deploy. It is apart from linter.ts, because the test network uses it too, also in a browser.
 import type { Warning } from '@halley/aso/lint'
-import { HalleyError, type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
+import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
 import { codeWarnings } from '@halley/model/spelling'
 import type { ObjectStore } from './api.ts'
 
 export type Findings = readonly Warning[]
 type Lint = (code: string, options: PutOptions) => Findings | Promise<Findings>
 export type Writes = Pick<ObjectStore, 'put' | 'deploy'>
-export type LintedStore = Writes & Pick<ObjectStore, 'inspect'>
 
 /** The most characters that are checked, without and with the source map. */
 const MAX_CHARACTERS = { program: 64 * 1024, all: 512 * 1024 }
@@ -18,33 +17,15 @@ const MAX_WARNINGS = 20
 const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
 
 /** The store's `put` and `deploy`, which add the linter's warnings, and print them. */
-export function withWarnings(store: LintedStore, lint: Lint, { isOrdered = false } = {}): Writes {
+export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
   // An ordered object never merges.
   const applying: Lint = async (code, options) =>
     (await lint(code, options)).filter(({ isAboutMerges }) => !(isAboutMerges && isOrdered))
-  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined, deployedKey?: string) => {
-    if (options?.code === undefined) return writing
-    // An ordered object has no siblings, and those of an object with a lifetime expire. A deploy keeps the lifetime that its object has.
-    const keepsSiblings = async (): Promise<boolean> => {
-      if (isOrdered || options.ttl !== undefined) return false
-      return deployedKey === undefined || !(await isKnownToExpire(store, deployedKey))
-    }
-    return addWarnings(writing, options.code, options, applying, keepsSiblings)
-  }
+  const checked = (writing: Promise<WriteResult>, options: PutOptions | undefined) =>
+    options?.code === undefined ? writing : addWarnings(writing, options.code, options, applying)
   return {
     put: (key, options) => checked(store.put(key, options), options),
-    deploy: (key, options) => checked(store.deploy(key, options), options, key)
-  }
-}
-
-async function isKnownToExpire(store: LintedStore, key: string): Promise<boolean> {
-  try {
-    const { versions } = await store.inspect(key)
-    return versions.findLast(({ kind }) => kind === 'value')?.expiresAt !== undefined
-  } catch (error) {
-    // The deploy has succeeded, so a failed inspection only leaves the warning in place.
-    if (error instanceof HalleyError) return false
-    throw error
+    deploy: (key, options) => checked(store.deploy(key, options), options)
   }
 }
 
@@ -52,15 +33,12 @@ async function addWarnings(
   writing: Promise<WriteResult>,
   code: string,
   options: PutOptions,
-  lint: Lint,
-  keepsSiblings: () => Promise<boolean>
+  lint: Lint
 ): Promise<WriteResult> {
   const written = await writing
   const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
   const findings = isTooLarge ? [] : await lint(code, options)
-  const warnings: Warning[] = []
-  for (const { isAboutSiblings, isAboutMerges: _, ...warning } of findings)
-    if (!isAboutSiblings || (await keepsSiblings())) warnings.push(warning)
+  const warnings: Warning[] = findings.map(({ isAboutMerges: _, ...warning }) => warning)
   warnAuthor(
     options,
     warnings.map(({ message }) => message)
