@@ -131,16 +131,15 @@ it('an upgrade adds new fields, keeps the old values, and runs the handler of th
   assert.equal(succeeded(await run(code, { type: 'put', caller: { id: 'bob' } })).decision, 'refuse')
 })
 
-it('a class is ordered unless it merges or says otherwise, and then the latest write wins', async (t) => {
+it('a class is ordered unless it merges or says otherwise, and gets no onMerge that it has not written', async (t) => {
   const siblings = [2, 3, 1].map((n) => ({ state: { n }, version: `v${n}`, writtenAt: n }))
-  for (const [member, n] of [
-    ['static ordered = false', 3],
-    ['onMerge(all) { return all[0].state }', 2]
-  ] as const) {
+  const mergeOf = async (member: string) => {
     const code = await bundled(t, { 'a.js': `export default class A { ${member} }` })
     assert.deepEqual(await (await instanceOf(code)).call(), { name: 'A', ordered: false, methods: [] })
-    assert.deepEqual(succeeded(await run(code, { type: 'merge', siblings })).state, { n })
+    return succeeded(await run(code, { type: 'merge', siblings }))
   }
+  assert.deepEqual((await mergeOf('onMerge(all) { return all[0].state }')).state, { n: 2 })
+  assert.ok(!(await mergeOf('static ordered = false')).handlers.includes('onMerge'))
 })
 
 it('a field of a class of a package gets a warning', async (t) => {

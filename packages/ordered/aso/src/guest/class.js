@@ -9,7 +9,7 @@
 // public method a signature (../classes/arguments.ts), which this file reads by index:
 //
 //   [0] the parameters as written   [1] the fewest arguments   [2] the most   [3] a check of their types, if any is needed
-/** @import { AuthorClass, DeclaredFields, Handlers, Method, Signatures, State } from './types.js' */
+/** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
 import { hidePrivateFields, mergeHandlerOf, showPrivateFields, storedFormOf } from './privates.js'
 import {
@@ -139,9 +139,6 @@ function wrongPart(signature, args, index) {
   return last === undefined || hasListed ? parameter : `the field ${last} of ${parameter}`
 }
 
-/** The default of an always-writable class. @param {{ state: State, writtenAt: number }[]} siblings */
-const keepEarliestWrite = (siblings) => siblings.reduce((a, b) => (b.writtenAt < a.writtenAt ? a : b)).state
-
 /** @param {AuthorClass} Class @param {string} name @param {Signatures} methods @param {DeclaredFields} fields */
 export function adapt(Class, name, methods, fields) {
   const own = Class.prototype
@@ -215,8 +212,7 @@ export function adapt(Class, name, methods, fields) {
     }
   }
   if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
-  if (!ordered || own.onMerge)
-    object.onMerge = mergeHandlerOf(own.onMerge ?? /** @type {Method} */ (keepEarliestWrite))
+  if (own.onMerge) object.onMerge = mergeHandlerOf(own.onMerge)
   for (const handler of ['onDelete', 'onTimer', 'onAnswer', 'selectReplicas'])
     if (own[handler]) object[handler] = own[handler]
   migrationHooksOf(Class).adapt?.(object, own, ordered)
