@@ -166,6 +166,8 @@ export type Action =
       readonly type: 'crdt'
       /** Their types, if the event has created or upgraded the state. */
       readonly declaration?: Value
+      /** With the declaration: why it is refused in new code, if a number or a collection in it has no type. */
+      readonly missingType?: string
       /** The entries that any other event has written, as pairs of a container's path and its keys. */
       readonly written?: Value
       /** In a merge: the author has written no onMerge. */

@@ -70,6 +70,7 @@ export interface FieldDeclaration {
   initial?: unknown
   of?: FieldDeclaration
   fields?: Record<string, FieldDeclaration>
+  formerNames?: string[]
 }
 
 /** Gives `comet` these methods. */

@@ -183,6 +183,8 @@ export interface Succeeded extends Costs {
   readonly handlers: readonly string[]
   /** The types of the object's crdt fields, if the event has created or upgraded its state. */
   readonly declaration?: RecordDeclaration
+  /** Why these types are refused in new code. Stored code keeps running with them. */
+  readonly missingType?: Failure
   /** The parts of those fields that the handler has written, perhaps without changing them. */
   readonly written?: Written
   /** After the upgrade of a class: the fields to remember with the new code. */

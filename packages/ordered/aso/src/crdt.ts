@@ -18,9 +18,15 @@ export interface Crdt {
   min: Extreme
   /**
    * A `Map` whose values merge by themselves. If an entry is written and removed concurrently, it stays.
-   * @param entry the type of the values, such as `crdt.counter()`, or a plain object whose fields merge one by one
+   * @param entry the type of the values, such as `crdt.counter()`, or a plain object whose fields merge one by one. A number
+   * or a collection in it needs a type of its own
    */
   map<Entry, Key extends CrdtKey = string>(entry: Entry): Map<Key, Entry>
+  /**
+   * A field that had another name in earlier code. It keeps its data and its history, and `onUpgrade` finds it under the new name.
+   * @param type the field's type, such as `crdt.counter()`
+   */
+  renamed<Value>(oldName: string, type: Value): Value
 }
 
 interface Extreme {
@@ -38,5 +44,6 @@ export const crdt: Crdt = {
   latest: (initial) => initial,
   max: extreme,
   min: extreme,
-  map: () => new Map()
+  map: () => new Map(),
+  renamed: (_, type) => type
 }

@@ -11,6 +11,7 @@ class Board {
   ids = crdt.set<number>([1])
   cards = crdt.map({ done: false, votes: crdt.counter(), labels: crdt.set(['new']) })
   sizes = crdt.map(crdt.map(crdt.latest(false)))
+  notes = crdt.renamed('memos', crdt.map({ text: crdt.renamed('memo', '') }))
 }
 
 export const inferred: Same<
@@ -23,6 +24,7 @@ export const inferred: Same<
     ids: Set<number>
     cards: Map<string, { done: boolean; votes: number; labels: Set<string> }>
     sizes: Map<string, Map<string, boolean>>
+    notes: Map<string, { text: string }>
   }
 > = true
 

@@ -276,3 +276,25 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
   assert.match((await tried('--event', 'merge', '--siblings', siblings)).out, /keep: the event takes effect/)
 })
+
+test('try reports the conflicts that a node would keep', async (t) => {
+  const file = join(temporaryFolder(t), 'pair.aso.js')
+  const merge = async (members: string, siblings: string) => {
+    await writeFile(file, `export default { a: 0, b: 0, ${members} }`)
+    return captured('try', file, '--event', 'merge', '--siblings', siblings)
+  }
+  for (const types of ['', 'n: crdt.counter(),']) {
+    assert.match((await merge(types, '[{"a": 1}, {"b": 1}]')).err, /stay in conflict/)
+    assert.match((await merge(types, '[{"a": 1}, {}]')).out, /state .*"a":1,"b":0/)
+    assert.match((await merge(`${types} onMerge() {}`, '[{"a": 1}, {"b": 1}]')).out, /takes effect/)
+  }
+})
+
+test('try renames crdt fields, and refuses one that needs a type', async (t) => {
+  const file = join(temporaryFolder(t), 'stars.aso.js')
+  await writeFile(file, "export default { stars: crdt.renamed('likes', crdt.counter()) }")
+  const { out } = await captured('try', file, '--event', 'upgrade', '--previous', '{"likes": 3}', '--json')
+  assert.deepEqual(JSON.parse(out).state, { stars: 3 })
+  await writeFile(file, 'export default { votes: crdt.map(0) }')
+  assert.match((await captured('try', file)).err, /votes\.get\(…\) is a number without a crdt type/)
+})

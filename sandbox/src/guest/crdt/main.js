@@ -1,11 +1,13 @@
 // Fields that merge by themselves (docs/build/objects/crdt.md). This script defines their types. If the object uses them, the script replaces them by
 // their initial values once the module has loaded, and wraps the handlers. The node does the merging, and learns what it needs from an action:
 //
-//   { type: 'crdt', declaration }   from each event that creates or upgrades the state
+//   { type: 'crdt', declaration }   from each event that creates or upgrades the state, with `missingType` if new
+//                                   code with this declaration is refused (checks.js)
 //   { type: 'crdt', written }       from any other event that has written a watched part (watching.js)
 //   { type: 'crdt', isDefault }     from a merge, if the author has written no onMerge
 /** @import { FieldDeclaration, Fields } from '../host.js' */
 import { aroundCopies, onLoaded, report } from '../host.js'
+import { checkRenames, missingTypeIn } from './checks.js'
 import { constructField, crdtTypes, hasTypes, readField } from './types.js'
 import { beginWatching, endWatching, refuseProperties, whileUnwatched } from './watching.js'
 
@@ -18,18 +20,24 @@ const CRDT_MARK = 'on(crdt)'
 /** The key of a compiled class's prototype. */
 const PROTOTYPE = Symbol.for('halley.prototype')
 
+/** The key of the names of all fields of a compiled class. */
+const FIELDS = Symbol.for('halley.fields')
+
 const CREATING = ['onPut', 'onUpgrade']
 const WRITING = ['onUpdate', 'onGet', 'onTimer', 'onMessage', 'onAnswer']
 
 /** Whether a handler is running. It may call another one as a method. */
 let isRunning = false
 
+/** Tells the node the types. It is set once the module has loaded. @type {() => void} */
+let reportTypes
+
 /** @param {Function} handler @param {string} name @param {FieldDeclaration} declaration */
 const wrapped = (handler, name, declaration) => {
   const end = () => {
     isRunning = false
     const written = endWatching()
-    if (CREATING.includes(name)) report({ type: 'crdt', declaration })
+    if (CREATING.includes(name)) reportTypes()
     else if (written.length > 0) report({ type: 'crdt', written })
   }
   /** @this {Fields} @param {unknown[]} args */
@@ -65,6 +73,9 @@ const takeFields = (object) => {
   return fields
 }
 
+/** @param {Fields} object */
+const dataNamesOf = (object) => Object.keys(object).filter((name) => typeof object[name] !== 'function')
+
 /** A class without an onMerge gets an empty one, which unlike a method is read-only (aso/src/guest/crdt.js). @param {Fields} object */
 const hasOwnMerge = (object) => {
   const method = Object.getOwnPropertyDescriptor(object[PROTOTYPE] ?? {}, 'onMerge')
@@ -77,12 +88,15 @@ onLoaded((object) => {
   if (Object.keys(fields).length === 0) return
   /** @type {FieldDeclaration} */
   const declaration = { type: 'record', fields }
+  checkRenames(declaration, /** @type {string[] | undefined} */ (object[FIELDS]) ?? dataNamesOf(object))
+  const missingType = missingTypeIn(declaration)
+  reportTypes = () => report({ type: 'crdt', declaration, ...(missingType && { missingType }) })
   for (const name of [...CREATING, ...WRITING, 'onMerge']) {
     const handler = object[name]
     if (typeof handler === 'function') object[name] = wrapped(handler, name, declaration)
   }
   // The host runs this one for an event that creates the state without a handler.
-  object[CRDT_MARK] = () => report({ type: 'crdt', declaration })
+  object[CRDT_MARK] = reportTypes
   if (!hasOwnMerge(object)) object.onMerge = () => report({ type: 'crdt', isDefault: true })
   // Without an onGet, a node would reply with the stored state, which includes the bookkeeping.
   object.onGet ??= /** @this {Fields} */ function () {

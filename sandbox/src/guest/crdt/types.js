@@ -23,18 +23,24 @@ export let hasTypes = false
 /** Whether a class is computing the initial value of a field. */
 let isConstructing = false
 
-/** @param {FieldDeclaration} declaration @param {unknown} initial */
-const typed = (declaration, initial) => {
+/** The `latest` types of values that have none of their own. A mark in them would be stored. @type {Set<FieldDeclaration>} */
+const implicit = new Set()
+
+/** @param {FieldDeclaration} declaration */
+export const isImplicit = (declaration) => implicit.has(declaration)
+
+/** @param {FieldDeclaration} declaration @param {unknown} initial @param {string} name of the function */
+const typed = (declaration, initial, name = declaration.type) => {
   if (!isLoading() && !isConstructing)
     throw new TypeError(
-      `crdt.${declaration.type}() declares a field, so it belongs in that field's initial value. In a handler, use an ordinary value. A class cannot get the type from a function in another file`
+      `crdt.${name}() declares a field, so it belongs in that field's initial value. In a handler, use an ordinary value. A class cannot get the type from a function in another file`
     )
   hasTypes = true
   return new CrdtType(declaration, initial)
 }
 
 /** @param {unknown} value @returns {value is Fields} */
-const isPlain = (value) =>
+export const isPlain = (value) =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 /** @param {unknown} value */
@@ -63,8 +69,12 @@ const withoutTypes = (value) => {
 const readPart = (part, isRecord) => {
   const opened = CrdtType.open(part)
   if (opened !== undefined) return opened
-  if (!isPlain(part) || !(isRecord || containsType(part)))
-    return [{ type: 'latest', initial: withoutTypes(part) }, part]
+  if (!isPlain(part) || !(isRecord || containsType(part))) {
+    /** @type {FieldDeclaration} */
+    const declaration = { type: 'latest', initial: withoutTypes(part) }
+    if (isLoading()) implicit.add(declaration)
+    return [declaration, part]
+  }
   /** @type {[Record<string, FieldDeclaration>, Fields]} */
   const [fields, initial] = [{}, {}]
   for (const name of Object.keys(part)) [fields[name], initial[name]] = readPart(part[name], false)
@@ -114,5 +124,16 @@ export const crdtTypes = {
     if (entry === undefined || typeof entry === 'function')
       throw new TypeError('crdt.map() needs the type of its values, as in crdt.map(crdt.counter())')
     return typed({ type: 'map', of: readPart(entry, true)[0] }, new Map())
+  },
+  /** @param {unknown} name @param {unknown} type */
+  renamed(name, type) {
+    if (typeof name !== 'string' || type === undefined || typeof type === 'function')
+      throw new TypeError(
+        "crdt.renamed() needs the field's old name and its type, as in crdt.renamed('likes', crdt.counter())"
+      )
+    const [inner, initial] = readPart(type, false)
+    const declaration = { ...inner, formerNames: [...new Set([name, ...(inner.formerNames ?? [])])] }
+    if (implicit.has(inner)) implicit.add(declaration)
+    return typed(declaration, initial, 'renamed')
   }
 }

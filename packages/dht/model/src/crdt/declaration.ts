@@ -5,12 +5,16 @@ import { encodeValue, isPlainObject, timeOfDate } from '../values/value.ts'
 /** The code of an object with such fields has this among its handlers. */
 export const CRDT_MARK = 'on(crdt)'
 
-export type Declaration =
+export type Declaration = (
   | { readonly type: 'counter'; readonly initial: number }
   | { readonly type: 'latest' | 'max' | 'min'; readonly initial?: Value }
   | { readonly type: 'set'; readonly initial?: EntryKey[] }
   | { readonly type: 'map'; readonly of: Declaration }
   | RecordDeclaration
+) & {
+  /** The names that `crdt.renamed` declares for a field (retyping.ts). */
+  readonly formerNames?: string[]
+}
 
 /** A plain object, such as the state itself. */
 export type RecordDeclaration = {
@@ -39,6 +43,8 @@ export function isDeclaration(value: unknown): value is RecordDeclaration {
 
 function isType(value: unknown, depth: number): boolean {
   if (!isPlainObject(value) || depth > DEPTH) return false
+  const { formerNames = [] } = value
+  if (!Array.isArray(formerNames) || !formerNames.every((name) => typeof name === 'string')) return false
   switch (value.type) {
     case 'counter':
       return Number.isSafeInteger(value.initial)

@@ -1,75 +1,115 @@
-import type { Value } from '../values/value.ts'
-import { areSameBytes } from '../wire/bytes.ts'
-import { type Declaration, idOf, type Part, type RecordDeclaration, typeOfEntry } from './declaration.ts'
-import { bytesOfPart, newNode, type Tree, type TreeNode, valueOfNode } from './tree.ts'
+// Carries a state and its tree from one declaration to the next. A field keeps its history if it
+// keeps its type, and either its name or a name that `crdt.renamed` declares.
+//
+//   stored state ──renamedState──► onUpgrade ──► new state
+//   stored tree  ──retyped─────────────────────► the tree in which that state is recorded
+import { ModelError } from '../errors.ts'
+import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject } from '../values/value.ts'
+import {
+  containerOf,
+  type Declaration,
+  type EntryKey,
+  entriesOf,
+  idOf,
+  type Part,
+  type RecordDeclaration,
+  typeOfEntry,
+  UNDECLARED
+} from './declaration.ts'
+import type { Tree, TreeNode } from './tree.ts'
 
-/** A declared field of the state, or of a plain object in it. */
-interface Field {
-  readonly path: readonly string[]
-  readonly type: Declaration
+/** The new name of each field of one record that moves, by its old name. */
+type Renames = ReadonlyMap<EntryKey, string>
+
+/** The same, memoized for one pair of declarations, because all entries of a map have one type. */
+type RenamesOf = (before: Declaration, after: Declaration) => Renames
+
+function fieldsOf(type: Declaration | undefined): Map<string, Declaration> {
+  return new Map(type?.type === 'record' ? Object.entries(type.fields) : [])
 }
 
-/** The search for moved fields takes quadratic time. */
-const MOVED_FIELDS = 32
+/** @param before undefined if the former code has no types, or if they are unknown */
+export function renamesBetween(before: Declaration | undefined, after: Declaration | undefined): Renames {
+  const [former, next] = [fieldsOf(before), fieldsOf(after)]
+  const renames = new Map<EntryKey, string>()
+  // A rollback takes a rename back.
+  for (const [name, { formerNames = [] }] of former) {
+    const restored = formerNames.find((one) => next.has(one) && !former.has(one))
+    if (restored !== undefined && !next.has(name)) renames.set(name, restored)
+  }
+  for (const [name, { formerNames = [] }] of next) {
+    // If the former code has made this rename already, data under the old name is something else.
+    const done = new Set(former.get(name)?.formerNames)
+    for (const old of formerNames) if (!done.has(old)) renames.set(old, name)
+  }
+  return renames
+}
+
+function memoizedRenames(): RenamesOf {
+  const known = new Map<Declaration, Renames>()
+  return (before, after) => known.getOrInsertComputed(after, () => renamesBetween(before, after))
+}
+
+function hasRenames(type: Declaration): boolean {
+  if (type.formerNames !== undefined) return true
+  return type.type === 'map' ? hasRenames(type.of) : fieldsOf(type).values().some(hasRenames)
+}
 
 /**
- * The tree without the nodes whose type has changed. If a field has left the declaration, and a new one has its type and its value, the field has moved.
- * @param state the upgraded state, which fits `after`
+ * A plain state with its renamed fields under their new names.
+ * @throws ModelError VALUE_INVALID if a field would replace another
  */
-export function retyped(
-  { declaration: before, writers, root }: Tree,
-  after: RecordDeclaration,
-  state: Value
-): Tree {
-  const kept = retypedNode(root, before, after) as TreeNode
-  const gone = fieldsOnlyIn(before, after).flatMap(({ path, type }) => {
-    const node = nodeAt(root, path)
-    return node === undefined ? [] : { node, type, bytes: bytesOfPart(valueOfNode(node, type)) }
+export function renamedState(
+  plain: EncodedValue,
+  before: Declaration = UNDECLARED,
+  after: Declaration = UNDECLARED
+): EncodedValue {
+  if (!hasRenames(before) && !hasRenames(after)) return plain
+  const state = renamedPart(decodeBoxed(plain, 'the state'), before, after, memoizedRenames())
+  return encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+}
+
+/** The data may not fit `after` yet. For example, earlier code may have kept a map as a plain object. */
+function renamedPart(part: Part, before: Declaration, after: Declaration, renamesOf: RenamesOf): Part {
+  const isMap = after.type === 'map' && part instanceof Map
+  if (!isMap && !(isPlainObject(part) && (after.type === 'map' || after.type === 'record'))) return part
+  const renames = renamesOf(before, after)
+  const sources = new Map<string, EntryKey>()
+  const entries = entriesOf(part).map(([key, value]) => {
+    const name = renames.get(key) ?? key
+    const other = sources.get(idOf(name))
+    if (other !== undefined) throw clash(other, key, name)
+    sources.set(idOf(name), key)
+    return [name, renamedPart(value, typeOfEntry(before, key), typeOfEntry(after, name), renamesOf)] as const
   })
-  for (const { path, type } of fieldsOnlyIn(after, before)) {
-    const bytes = bytesOfPart(
-      path.reduce((part, name) => (part as Record<string, Part>)[name], state as Part)
-    )
-    const index = gone.findIndex(
-      (former) => former.type.type === type.type && areSameBytes(former.bytes, bytes)
-    )
-    const [former] = index < 0 ? [] : gone.splice(index, 1)
-    if (former !== undefined) place(kept, path, retypedNode(former.node, former.type, type))
-  }
-  return { declaration: after, writers, root: kept }
+  return containerOf(isMap ? after : { type: 'record', fields: {} }, entries)
 }
 
-function fieldsOnlyIn(own: RecordDeclaration, other: RecordDeclaration): Field[] {
-  const others = new Set(fieldsOf(other, []).map(({ path }) => JSON.stringify(path)))
-  return fieldsOf(own, [])
-    .filter(({ path }) => !others.has(JSON.stringify(path)))
-    .slice(0, MOVED_FIELDS)
+function clash(one: EntryKey, other: EntryKey, name: EntryKey): ModelError {
+  return new ModelError(
+    'VALUE_INVALID',
+    `the state has both ${one} and ${other}, and crdt.renamed() cannot keep both as ${name}. First deploy code whose onUpgrade deletes one of them`
+  )
 }
 
-function fieldsOf(type: Declaration, path: readonly string[]): Field[] {
-  if (type.type !== 'record') return [{ path, type }]
-  return Object.entries(type.fields).flatMap(([name, field]) => fieldsOf(field, [...path, name]))
+/** The tree with its renamed fields under their new names, and without those whose type has changed. */
+export function retyped({ declaration: before, writers, root }: Tree, after: RecordDeclaration): Tree {
+  return { declaration: after, writers, root: retypedNode(root, before, after, memoizedRenames()) }
 }
 
-function nodeAt(root: TreeNode, path: readonly string[]): TreeNode | undefined {
-  return path.reduce<TreeNode | undefined>((node, name) => node?.entries?.get(idOf(name)), root)
-}
-
-function place(root: TreeNode, path: readonly string[], moved: TreeNode | undefined): void {
-  const node = path.reduce((parent, name) => {
-    parent.entries ??= new Map()
-    return parent.entries.getOrInsertComputed(idOf(name), () => newNode(name))
-  }, root)
-  Object.assign(node, moved, { key: node.key })
-}
-
-function retypedNode(node: TreeNode, before: Declaration, after: Declaration): TreeNode | undefined {
-  if (before.type !== after.type) return undefined
+function retypedNode(
+  node: TreeNode,
+  before: Declaration,
+  after: Declaration,
+  renamesOf: RenamesOf
+): TreeNode {
   if (node.entries === undefined) return node
+  const renames = renamesOf(before, after)
   const entries = new Map<string, TreeNode>()
-  for (const [id, entry] of node.entries) {
-    const kept = retypedNode(entry, typeOfEntry(before, entry.key), typeOfEntry(after, entry.key))
-    if (kept !== undefined) entries.set(id, kept)
+  for (const entry of node.entries.values()) {
+    const key = renames.get(entry.key) ?? entry.key
+    const [was, is] = [typeOfEntry(before, entry.key), typeOfEntry(after, key)]
+    if (was.type === is.type) entries.set(idOf(key), { ...retypedNode(entry, was, is, renamesOf), key })
   }
   return { ...node, entries }
 }

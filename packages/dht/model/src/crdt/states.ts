@@ -73,7 +73,7 @@ function upgradedTree(
   from: Dated
 ): Tree {
   const before = former ? snapshotOf(former.root) : []
-  const tree = former ? retyped(former, declaration, state) : emptyTree(declaration)
+  const tree = former ? retyped(former, declaration) : emptyTree(declaration)
   const write = derivedWrite(tree, '', from)
   if (!recordChanges(tree, state, write, 'baseline')) return tree
   const actor = actorOfUpgrade(
@@ -230,7 +230,7 @@ export function restoredState(
   if (state === undefined) return exported
   const tree = replaced
     .flatMap((one) => storedTree(one) ?? [])
-    .reduce((all: Tree, next) => mergeTrees(all, retyped(closed(next), declaration, state)), closed(own))
+    .reduce((all: Tree, next) => mergeTrees(all, retyped(closed(next), declaration)), closed(own))
   const open = nextWrite(tree, now)
   recordChanges(tree, state, open, 'restore')
   return withBookkeeping(plain, encodeTree({ ...tree, open }, state))

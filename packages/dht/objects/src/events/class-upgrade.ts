@@ -22,6 +22,7 @@ import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { unlessReverting } from './leftovers.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { withEarlierProgress } from './migrations.ts'
+import { declarationOfVersion, orFailure, withNewNames } from './renames.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
 
 export interface Upgraded {
@@ -68,12 +69,19 @@ export function nextUpgradeRun(
   if (trial === undefined) return { code, parts: TRIAL }
   if (!trial.ok) return ended(trial, 1)
 
-  const incoming = stateToUpgrade(version, former)
   const fields = classFieldsOf(trial.reply)
+  const before = former?.ok
+    ? { fields: classFieldsOf(former.reply), declaration: former.declaration }
+    : { fields: undefined, declaration: declarationOfVersion(stored) }
+  const renamed = orFailure(() =>
+    withNewNames(version.state, before, { fields, declaration: trial.declaration })
+  )
+  if ('code' in renamed) return ended({ ok: false, failure: renamed, usage: trial.usage }, 1)
+  const { state: renamedState, fields: formerFields } = renamed
+  const incoming = stateToUpgrade({ ...version, state: renamedState }, former)
   // Stored code may report no fields. It then plans the upgrade itself.
   if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
-  const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(version) ?? {}
-  const formerFields = former?.ok ? classFieldsOf(former.reply) : undefined
+  const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(renamed) ?? {}
   const { plan, removed } = planUpgrade(Object.keys(previous), formerCode?.removed, formerFields, fields)
   if (fields.failure !== undefined && plan.added.length > 0) {
     const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
@@ -85,7 +93,7 @@ export function nextUpgradeRun(
   }
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
   const checked = isRepeated
-    ? unlessReverting(version, upgrade, { declared: plan.fields, source: fields.upgradeSource ?? '' })
+    ? unlessReverting(renamed, upgrade, { declared: plan.fields, source: fields.upgradeSource ?? '' })
     : upgrade
   return ended(withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked), 2)
 }

@@ -61,7 +61,8 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const [loaded] = outcomes
   if (loaded === undefined) return invoke(facts, code, 'load', {})
   if (!loaded.ok) return failDeploy(loaded)
-  const invalid = handlersInvalid(loaded, request)
+  const isStored = holders.some((version) => version.code?.hash === code.hash)
+  const invalid = handlersInvalid(loaded, request) ?? (isStored ? undefined : loaded.missingType)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
@@ -70,7 +71,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const edits: Edit[] = []
   let at = 1
   for (const version of former) {
-    const upgraded = upgrade(facts, version, newCode, at)
+    const upgraded = upgrade(facts, version, newCode, at, loaded)
     if ('next' in upgraded) return upgraded.next
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated

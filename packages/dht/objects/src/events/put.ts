@@ -56,7 +56,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   const [outcome] = facts.outcomes
   if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
   if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
-  const invalid = handlersInvalid(outcome, request)
+  const invalid = handlersInvalid(outcome, request) ?? outcome.missingType
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
 

@@ -1,28 +1,50 @@
 // Upgrades one version of a single object to new code, for a deploy (deploy.ts) or for a write that was
 // concurrent with one (catch-up.ts). It runs onUpgrade, or else loads the code with the old state.
-import { type Code, type Failure, plainStateOf, type Sibling } from '@halley/model'
+import {
+  type Code,
+  CRDT_MARK,
+  type Failure,
+  NO_USAGE,
+  plainStateOf,
+  renamedState,
+  type Sibling
+} from '@halley/model'
 import { hasDeployedLimits } from '../budgets/trust.ts'
+import type { Outcome } from '../invocation.ts'
 import { tooLargeForHandlers } from '../size-limits.ts'
 import { type EventFacts, invoke, propertiesOf, type Step } from '../step.ts'
 import { classUpgrade, isClass, type Upgraded } from './class-upgrade.ts'
+import { declarationOfVersion, orFailure } from './renames.ts'
 
-/** The next run, or the result. @param at the index of the upgrade's first outcome */
+/**
+ * The next run, or the result.
+ * @param at the index of the upgrade's first outcome
+ * @param loaded the outcome of loading the code, if the event has it already
+ */
 export function upgrade(
   facts: EventFacts,
   version: Sibling,
   code: Code,
-  at: number
+  at: number,
+  loaded?: Outcome
 ): { readonly next: Step } | Upgraded {
-  const [state, former] = [plainStateOf(version), version.code]
+  const [plain, former] = [plainStateOf(version), version.code]
   // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade runs.
   const isSameCode = former?.hash === code.hash
   const { limits, deployedLimits } = facts.options
   const { stateBytes } = (hasDeployedLimits(facts, code.source) && deployedLimits) || limits
-  const failure = former === undefined ? tooLargeForHandlers(state, stateBytes) : undefined
+  const failure = former === undefined ? tooLargeForHandlers(plain, stateBytes) : undefined
   if (failure !== undefined) return { next: { do: 'fail', failure } }
   if (isClass(code) && !isSameCode) return classUpgrade(facts, version, code, at)
-  const outcome = facts.outcomes[at]
-  if (outcome !== undefined) return { outcome, runs: 1 }
+  // Only loading the code shows its crdt types, which may rename fields.
+  const loads = Number(loaded === undefined && code.handlers.includes(CRDT_MARK))
+  const types = loads === 0 ? loaded : facts.outcomes[at]
+  if (loads > 0 && types === undefined) return { next: invoke(facts, code, 'load', {}) }
+  if (types?.ok === false) return { outcome: types, runs: loads }
+  const outcome = facts.outcomes[at + loads]
+  if (outcome !== undefined) return { outcome, runs: loads + 1 }
+  const state = orFailure(() => renamedState(plain, declarationOfVersion(version), types?.declaration))
+  if ('code' in state) return { outcome: { ok: false, failure: state, usage: NO_USAGE }, runs: loads }
   const hasProperties = propertiesOf({ state }) !== undefined
   // The sandbox lays `state` over the code's initial data, so `this` begins as it would without an onUpgrade.
   if (code.handlers.includes('onUpgrade') && !isSameCode)

@@ -1,5 +1,6 @@
 // Gives a trial what a node does for crdt fields (packages/dht/objects/src/events/crdt.ts): it converts and checks their values, and merges them.
 import {
+  areSameBytes,
   CRDT_MARK,
   checkParts,
   conformedState,
@@ -10,6 +11,7 @@ import {
   ModelError,
   mergedState,
   type RecordDeclaration,
+  renamedState,
   seal,
   splitState,
   type Value,
@@ -31,6 +33,9 @@ export function declarationOf({ outcome }: Ended): RecordDeclaration | undefined
 export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | undefined): Ended {
   const { outcome } = ended
   if (!outcome.ok || !outcome.handlers.includes(CRDT_MARK)) return ended
+  const { missingType } = outcome.actions.findLast((one) => one.type === 'crdt') ?? {}
+  if (typeof missingType === 'string')
+    return refused({ code: 'CODE_INVALID', message: missingType }, outcome.usage)
   const actions = outcome.actions.filter(({ type }) => type !== 'crdt')
   const handlers = outcome.handlers.filter((name) => name !== CRDT_MARK)
   const declared = declarationOf(ended)
@@ -39,6 +44,11 @@ export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | unde
     if (loaded !== undefined && outcome.decision === 'keep') checkParts(loaded, state as Value)
     return { ...ended, outcome: { ...outcome, state: state as PlainObject, actions, handlers } }
   })
+}
+
+/** The state as an onUpgrade sees it. @throws ModelError */
+export function withRenamedFields(declaration: RecordDeclaration | undefined, state: Value): Value {
+  return declaration ? decodeValue(renamedState(encode(state), undefined, declaration)) : state
 }
 
 export function orRefused<Result>({ outcome }: Ended, task: () => Result): Result | Ended {
@@ -63,11 +73,28 @@ export function mergeFields(
     const next = writtenState({ state: first, writtenAt: 0 }, state, undefined, 2 + at)
     return { state: seal(next, actorOf(1 + at), 1, true), writtenAt: 0 }
   })
-  const merged = splitState(
-    mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written]).state
-  ).plain
+  const { state, isExact } = mergedState(declaration, [{ state: first, writtenAt: 0 }, ...written])
   return {
-    versions: plain.map((state) => decodeValue(state) as PlainObject),
-    merged: decodeValue(merged) as PlainObject
+    versions: plain.map((one) => decodeValue(one) as PlainObject),
+    merged: decodeValue(splitState(state).plain) as PlainObject,
+    isExact
   }
+}
+
+/** The same without crdt fields, where the state is one value. An onMerge begins with the latest version. */
+export function mergeValues(initial: PlainObject, versions: readonly PlainObject[], hasOnMerge: boolean) {
+  const changed = versions.filter((version) => !areSameBytes(encode(version), encode(initial)))
+  const merged = (hasOnMerge ? versions : changed).at(-1) ?? initial
+  return { versions, merged, isExact: changed.length < 2 }
+}
+
+/** The result of a merge that is not exact: a conflict, unless the author's onMerge has run. */
+export function unlessConflict(ended: Ended): Ended {
+  const { outcome } = ended
+  if (!outcome.ok) return ended
+  const isDefault = outcome.actions.some((action) => action.type === 'crdt' && action.isDefault === true)
+  if (outcome.handlers.includes('onMerge') && !isDefault) return ended
+  const message =
+    'several siblings have changed state that has no crdt type, and there is no onMerge, so they stay in conflict. Give those fields types, or add an onMerge'
+  return refused({ code: 'CONFLICT', message }, outcome.usage)
 }

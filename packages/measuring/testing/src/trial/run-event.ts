@@ -37,7 +37,15 @@ import type {
   Sandbox,
   SandboxEvent
 } from '@halley/sandbox'
-import { declarationOf, mergeFields, orRefused, withCheckedFields } from './crdt.ts'
+import {
+  declarationOf,
+  mergeFields,
+  mergeValues,
+  orRefused,
+  unlessConflict,
+  withCheckedFields,
+  withRenamedFields
+} from './crdt.ts'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
 import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
 
@@ -129,24 +137,29 @@ export async function runEvent(
   if (event === 'load' || event === 'put' || !loaded.outcome.ok) return loaded
   const initial = loaded.outcome.state
   if (event === 'upgrade') {
+    const renamed = orRefused(loaded, () => ({
+      own: withRenamedFields(declaration, state ?? {}) as PlainObject,
+      previous: withRenamedFields(declaration, trial.previous === undefined ? {} : trial.previous)
+    }))
+    if ('outcome' in renamed) return renamed
+    const { own, previous } = renamed
+    const kept = isPlainObject(previous) ? { state: { ...own, ...previous } } : given
     // Without onUpgrade, the new code simply loads the former state.
-    const { previous = {} } = trial
-    const kept = isPlainObject(previous) ? { state: { ...(state as PlainObject), ...previous } } : given
     return loaded.outcome.handlers.includes('onUpgrade')
       ? invoke({ ...kept, event: { ...eventOf(event, trial, payload), incoming: previous } })
       : invoke({ state: previous, event: eventOf('load', trial, undefined) })
   }
   if (event !== 'merge') return invoke({ state: initial, event: eventOf(event, trial, payload) })
   const versions = siblings.map((version) => ({ ...(initial as PlainObject), ...version }))
-  // In a merge, `this` is the latest version, unless the node has merged crdt fields.
   const sides = declaration
     ? orRefused(loaded, () => mergeFields(declaration, initial as PlainObject, versions))
-    : { versions, merged: versions.at(-1) ?? initial }
+    : mergeValues(initial as PlainObject, versions, loaded.outcome.handlers.includes('onMerge'))
   if ('outcome' in sides) return sides
-  return invoke({
+  const merged = await run({
     state: sides.merged,
     event: { ...eventOf(event, trial, payload), siblings: siblingsOf(sides.versions) }
   })
+  return withCheckedFields(sides.isExact ? merged : unlessConflict(merged), declaration)
 }
 
 /** A warning if the handler leaves more timers than an object may have. */

@@ -68,7 +68,7 @@ test('an update that replaces the state removes only what it has seen', async ()
   assert.deepEqual(await sides.answers(), [state(7, 2)])
 })
 
-test('an existing object adopts the types by a deploy, which also merges its siblings', async () => {
+test('an existing object adopts the types by a deploy, and its siblings merge only with an onMerge', async () => {
   const old = objectWith('count: 0, tags: [1], prices: { tea: 3 }', ['this.tags.push(n); this.count += n'])
   await using sides = await twoSides(old)
   await sides.split()
@@ -77,9 +77,11 @@ test('an existing object adopts the types by a deploy, which also merges its sib
   await act(sides.right, 'this.tags.push(n); this.count += n', 3)
   await sides.heal()
   assert.equal((await sides.answers()).length, 2)
-  await sides.left.deploy('k', {
-    code: objectWith(`${FIELDS}, prices: crdt.map(crdt.max(0)), more: crdt.counter(5)`, [])
-  })
+  const fields = `${FIELDS}, prices: crdt.map(crdt.max(0)), more: crdt.counter(5)`
+  await sides.left.deploy('k', { code: objectWith(fields, []) })
+  await sides.network.advance('5s')
+  assert.equal((await sides.answers()).length, 2)
+  await sides.left.deploy('k', { code: objectWith(fields, [], 'onMerge() {}') })
   await sides.network.advance('5s')
   assert.deepEqual(await sides.answers(), [{ ...state(3, 1, 2, 3), prices: new Map([['tea', 3]]), more: 5 }])
 })
@@ -89,51 +91,14 @@ test('a deploy whose types do not fit the data is refused', async () => {
   await assert.rejects(sides.left.deploy('k', { code: CODE }), /the state\.count is a fraction/)
 })
 
-test('counts of the old code during the adopting deploy are kept', async () => {
+test('counts of the old code during the adopting deploy are kept, as a conflict', async () => {
   await using sides = await twoSides(objectWith('count: 10', [COUNT]))
   await sides.split()
   await sides.left.deploy('k', { code: CODE })
   await act(sides.left, COUNT, 1)
   await act(sides.right, COUNT, 3)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [state(14)])
-})
-
-test('a deploy that moves a field keeps the writes of both sides', async () => {
-  await using sides = await twoSides(CODE)
-  for (const n of [1, 2]) await act(sides.left, TAG, n)
-  await act(sides.left, COUNT, 10)
-  await sides.split()
-  const onUpgrade = `onUpgrade({ count, tags }) {
-    this.stats.hits = count
-    this.labels = tags
-    delete this.count
-    delete this.tags
-  }`
-  const action = 'this.stats.hits++; this.labels.delete(1)'
-  await sides.left.deploy('k', {
-    code: objectWith('stats: { hits: crdt.counter() }, labels: crdt.set()', [action], onUpgrade)
-  })
-  await act(sides.left, action)
-  await act(sides.right, COUNT, 3)
-  await act(sides.right, UNTAG, 2)
-  await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ stats: { hits: 14 }, labels: new Set() }])
-})
-
-test('moved counters with equal values are told apart by their order', async () => {
-  const [like, flag, star] = ['this.likes += n', 'this.flags += n', 'this.stars += n']
-  await using sides = await twoSides(objectWith('likes: crdt.counter(), flags: crdt.counter()', [like, flag]))
-  await act(sides.left, like, 1)
-  await act(sides.right, flag, 2)
-  await sides.split()
-  const onUpgrade = 'onUpgrade({ likes, flags }) { this.stars = likes; this.reports = flags }'
-  const code = objectWith('stars: crdt.counter(), reports: crdt.counter()', [star], onUpgrade)
-  await sides.left.deploy('k', { code })
-  await act(sides.left, star, 10)
-  await act(sides.right, like, 1)
-  await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ stars: 12, reports: 2, likes: 2, flags: 2 }])
+  assert.deepEqual(new Set(await sides.answers()), new Set([state(11), state(13)]))
 })
 
 test('a set that a deploy adds to the entries of a map has its initial elements', async () => {
@@ -145,7 +110,7 @@ test('a set that a deploy adds to the entries of a map has its initial elements'
   assert.deepEqual(await sides.answers(), [{ x: new Map([['a', { text: '', labels: new Set(['new']) }]]) }])
 })
 
-test('what an upgrade does on both sides counts once, and brings back no entry', async () => {
+test('with an onMerge, what an upgrade does on both sides counts once, and brings back no entry', async () => {
   const [add, remove] = ['this.users.set(n, { name: "u" + n, points: n })', 'this.users.delete(n)']
   await using sides = await twoSides(
     objectWith('users: crdt.map({ name: "", points: crdt.counter() })', [add, remove])
@@ -156,15 +121,15 @@ test('what an upgrade does on both sides counts once, and brings back no entry',
     for (const [id, { name, points }] of users) this.users.set(id, { name: name.toUpperCase(), points: points + 100 })
   }`
   const fields = 'users: crdt.map({ name: "", points: crdt.counter(), level: crdt.max(1) })'
-  await sides.left.deploy('k', { code: objectWith(fields, [remove], onUpgrade) })
+  await sides.left.deploy('k', { code: objectWith(fields, [remove], `${onUpgrade}, onMerge() {}`) })
   await act(sides.left, remove, 1)
   await act(sides.right, remove, 2)
   await sides.heal()
   assert.deepEqual(await sides.answers(), [{ users: new Map([[3, { name: 'U3', points: 103, level: 1 }]]) }])
 })
 
-test('an export continues to merge after its import, also with a name that is a number', async () => {
-  const code = objectWith(`${FIELDS}, 7: true`, [COUNT, TAG, UNTAG])
+test('an export that both sides import counts once, also with a name that is a number', async () => {
+  const code = objectWith(`${FIELDS}, 7: crdt.latest(true)`, [COUNT, TAG, UNTAG])
   await using first = await twoSides(code)
   await act(first.left, COUNT, 5)
   await act(first.left, TAG, 1)
@@ -176,7 +141,8 @@ test('an export continues to merge after its import, also with a name that is a 
   await act(sides.left, UNTAG, 1)
   await act(sides.right, COUNT, 1)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ ...state(7), 7: true }])
+  // The other side's import is a write of its own, which the removal has not seen.
+  assert.deepEqual(await sides.answers(), [{ ...state(7, 1), 7: true }])
 })
 
 test('a state that was edited in an export is taken as it is', async () => {
@@ -355,7 +321,7 @@ test('the bookkeeping may not outgrow four times the limit of a state', async ()
   })
 })
 
-test('siblings that were imported without their bookkeeping stay apart, until a deploy', async () => {
+test('siblings that were imported without their bookkeeping stay apart, until a deploy with an onMerge', async () => {
   await using sides = await twoSides(CODE)
   const [version] = (await sides.left.export()).objects[0]!.versions
   await sides.left.import(
@@ -365,7 +331,7 @@ test('siblings that were imported without their bookkeeping stay apart, until a 
   await sides.network.advance('5s')
   assert.equal((await sides.answers()).length, 2)
   assert.ok(sides.network.logs('k').some(({ text }) => text.includes('Deploy changed code')))
-  await sides.left.deploy('k', { code: `${CODE}\n` })
+  await sides.left.deploy('k', { code: objectWith(FIELDS, [], 'onMerge() {}') })
   await sides.network.advance('5s')
   assert.deepEqual(
     (await sides.answers()).map((one) => (one as { tags: unknown }).tags),

@@ -55,14 +55,7 @@ const CASES: Record<string, [fields: string, before: string, left: string, right
       1
     ],
     'deleting a field is an assignment': ['x: crdt.latest(1)', '', 'this.x = 2', 'delete this.x', undefined],
-    'a field without a type takes the latest change': [
-      'x: 0, y: crdt.counter()',
-      '',
-      'this.x = 2',
-      'this.x = 1',
-      1
-    ],
-    'it ignores the assignment of its own value': [
+    'a field without a type ignores the assignment of its own value': [
       'x: 0, y: crdt.set()',
       '',
       'this.x = 2',
@@ -188,6 +181,16 @@ for (const [name, [fields, before, left, right, merged]] of Object.entries(CASES
       [merged]
     )
   })
+
+test('fields without a type conflict, and an empty onMerge takes the later change of each', async () => {
+  const crossing = {
+    fields: 'x: 0, y: 0, n: crdt.counter()',
+    left: 'this.x = this.y = 2',
+    right: 'this.x = 1'
+  }
+  assert.equal((await cross(crossing)).length, 2)
+  assert.deepEqual(await cross({ ...crossing, more: 'onMerge() {}' }), [{ x: 1, y: 2, n: 0 }])
+})
 
 test('an onMerge begins with the merged state, sees plain siblings, and its change counts once', async () => {
   const crossing: Crossing = {

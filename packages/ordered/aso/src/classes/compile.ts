@@ -80,7 +80,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
     import { withQueries } from 'halley:guest/queries.js'
     import { withRoom } from 'halley:guest/room.js'
     ${checks.source}
-    ${exportWithCrdtFields(crdtFields, object)}`
+    ${exportWithCrdtFields(crdtFields, [...fields.initialised, ...fields.optional], object)}`
   return {
     name,
     entry,

@@ -97,11 +97,15 @@ export function moveInitialisers(fields: readonly CrdtField[], edits: Map<Module
   for (const module of new Set(fields.map((field) => field.module))) textOf(module).append(IMPORT)
 }
 
-/** The statements of the entry that export `object`, which is an expression. */
-export function exportWithCrdtFields(fields: readonly CrdtField[], object: string): string {
+/** The statements of the entry that export `object`, which is an expression. @param names of all fields */
+export function exportWithCrdtFields(
+  fields: readonly CrdtField[],
+  names: readonly string[],
+  object: string
+): string {
   if (fields.length === 0) return `export default ${object}`
   const initialisers = fields.map(({ name }) => `${JSON.stringify(name)}: Class[${keyOfInitialiser(name)}]`)
   return `import { addDefaultMerge, withCrdtFields } from 'halley:guest/crdt.js'
     addDefaultMerge(Class)
-    export default withCrdtFields(${object}, { ${[...new Set(initialisers)].join(', ')} })`
+    export default withCrdtFields(${object}, { ${[...new Set(initialisers)].join(', ')} }, ${JSON.stringify(names)})`
 }

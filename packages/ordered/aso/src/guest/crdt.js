@@ -14,7 +14,10 @@ export function addDefaultMerge({ prototype }) {
   if (!prototype.onMerge) Object.defineProperty(prototype, 'onMerge', { value() {} })
 }
 
-/** Names the typed fields for the sandbox. @param {Handlers} object @param {Record<string, () => unknown>} initialisers */
-export function withCrdtFields(object, initialisers) {
-  return Object.assign(object, { [CRDT_KEY]: initialisers })
+/**
+ * Names the fields for the sandbox.
+ * @param {Handlers} object @param {Record<string, () => unknown>} initialisers of the typed fields @param {string[]} names of all fields
+ */
+export function withCrdtFields(object, initialisers, names) {
+  return Object.assign(object, { [CRDT_KEY]: initialisers, [Symbol.for('halley.fields')]: names })
 }

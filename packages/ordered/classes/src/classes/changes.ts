@@ -11,6 +11,7 @@ import {
   orderedKey,
   PLAIN_VALUE_BYTES,
   sha256,
+  unlessInvalid,
   warningsIn
 } from '@halley/model'
 import {
@@ -23,7 +24,8 @@ import {
   type Succeeded,
   TRIAL_PAYLOAD,
   type UpgradePlan,
-  upgradeInput
+  upgradeInput,
+  withNewNames
 } from '@halley/objects'
 import type { ClassView } from './api.ts'
 import type { ClassParts } from './parts.ts'
@@ -150,7 +152,12 @@ function removedMigrations(before: Succeeded, after: Succeeded): string[] {
   )
 }
 
-async function fieldWarnings(before: Tried, after: Tried): Promise<string[]> {
+async function fieldWarnings(former: Tried, after: Tried): Promise<string[]> {
+  const declared = ({ fields, outcome }: Tried) => ({ fields, declaration: outcome.declaration })
+  const renamed = unlessInvalid(() => withNewNames(former.outcome.state, declared(former), declared(after)))
+  if (renamed?.fields === undefined)
+    return ['crdt.renamed() would replace a field that instances have, so their upgrades fail']
+  const before = { ...former, fields: renamed.fields, outcome: { ...former.outcome, state: renamed.state } }
   const { plan } = planUpgrade(before.fields.valued, undefined, before.fields, after.fields)
   const optional = plan.added.filter((field) => after.fields.optional.includes(field))
   const deleted = await deletedFields(before, after, plan)

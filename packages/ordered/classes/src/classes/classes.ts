@@ -14,9 +14,11 @@ import { parseIndexDefinitions } from '@halley/class-model'
 import { checked, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   CLASS_BYTES,
+  CRDT_MARK,
   DEPLOYED_CLASS_BYTES,
   decodeValue,
   encodeValue,
+  type Failure,
   isWorkflow,
   LruMap,
   mergeTimers,
@@ -100,7 +102,10 @@ const LONGEST_HOLD_MS = 3_600_000
 type Rollback = (record: ClassRecord, hash: string) => ClassRecord
 
 /** What loaded code says about itself. Only a workflow has `rules`. */
-type Described = Description & { readonly rules?: number | undefined }
+type Described = Description & {
+  readonly rules?: number | undefined
+  readonly missingType?: Failure | undefined
+}
 
 export class NodeClasses {
   readonly catalog: Catalog
@@ -267,12 +272,14 @@ export class NodeClasses {
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw invalidRequest(`the share is ${percent}; a whole number from 1 to 100 is allowed`)
-    const { rules, ...description } = await this.#describe(name, options.code)
+    const { rules, missingType, ...description } = await this.#describe(name, options.code)
     const records = dryRun ? await this.catalog.readIfAny() : (await this.catalog.read()).records
     const before = await this.#oldCreators.completed(name, records.get(name))
     const former = !rollback && takesCalls(before) ? await this.#latestVersion(before) : undefined
     const code = codeToStore(options.code, former?.code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
+    const isStored = before?.versions.some(({ hash }) => hash === version.hash)
+    if (missingType !== undefined && !isStored) throw errorOf(missingType)
     const change = async (before: ClassRecord | undefined, trial?: UpgradeTrial): Promise<ClassRecord> => {
       const existing = unlessRemoved(before)
       checkCreator(this.#parts, `the class ${name}`, existing, options)
@@ -304,10 +311,15 @@ export class NodeClasses {
     const { self, wall, evaluate, isPrivate } = this.#parts
     if (isWorkflow(source) && !isPrivate)
       throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
+    const common = {
+      ...(isPrivate && { isDeployed: true as const }),
+      ...{ key: name, source, hash: sha256(source), caller: { id: self }, time: wall(), seed: () => name }
+    }
     const outcome = await evaluate({
-      ...(isPrivate && { isDeployed: true }),
-      ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
-      ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
+      ...common,
+      event: 'get',
+      state: encodeValue({}),
+      payload: encodeValue([])
     })
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     // The description is stored in the catalog, so it has a lower limit than other replies.
@@ -323,8 +335,12 @@ export class NodeClasses {
         'only an ordered class can have indexes, and this one is always-writable'
       )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
+    const hasTypes = 'handlers' in outcome && outcome.handlers.includes(CRDT_MARK)
+    const loaded = hasTypes ? await evaluate({ ...common, event: 'load' }) : outcome
+    if (hasTypes && !loaded.ok) throw errorOf(loaded.failure)
     if (typeof ordered === 'boolean' && Array.isArray(methods))
       return {
+        ...('missingType' in loaded && { missingType: loaded.missingType }),
         ordered,
         methods,
         ...indexed,

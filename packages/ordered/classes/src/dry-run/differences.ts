@@ -1,5 +1,6 @@
 // Describes what an upgrade has done to the copy of an instance: to its fields and rows, and the timers and sends that it has caused.
 import {
+  BOOKKEEPING_FIELD,
   decodeValue,
   defined,
   type EncodedValue,
@@ -22,7 +23,9 @@ export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[]
   if (upgraded.deleteSelf) return [{ what: 'the instance', change: 'removed' }]
   const [before, after] = [state, upgraded.state].map((bytes) => ({ ...(jsonOf(bytes) as object) }))
   const fields = [...entriesOf(before, after)].flatMap(([field, from, to]) =>
-    field === MIGRATIONS_FIELD ? [] : changeOf(`the field ${field}`, field, from, to)
+    field === MIGRATIONS_FIELD || field === BOOKKEEPING_FIELD
+      ? []
+      : changeOf(`the field ${field}`, field, from, to)
   )
   const rows = attached
     .filter(([name]) => name.startsWith(ROWS_TABLE))

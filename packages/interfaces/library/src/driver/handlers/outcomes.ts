@@ -99,11 +99,15 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
 
 /** A write of a crdt field changes the stored state, even if the field keeps its value. */
 function crdtPartsOf(actions: readonly Action[]): Partial<Succeeded> {
-  const { declaration, written, isDefault } = actions.findLast((action) => action.type === 'crdt') ?? {}
+  const { declaration, missingType, written, isDefault } =
+    actions.findLast((action) => action.type === 'crdt') ?? {}
   if (isDefault === true) return { isDefaultMerge: true }
   if (declaration !== undefined) {
-    if (isDeclaration(declaration)) return { declaration }
-    throw new ModelError('VALUE_INVALID', 'the crdt types are nested too deeply')
+    if (!isDeclaration(declaration))
+      throw new ModelError('VALUE_INVALID', 'the crdt types are nested too deeply')
+    if (typeof missingType !== 'string') return { declaration }
+    const message = missingType.slice(0, MAX_ERROR_CHARACTERS).toWellFormed()
+    return { declaration, missingType: { code: 'CODE_INVALID', message } }
   }
   return isWritten(written) ? { written, stateChanged: true } : {}
 }
