@@ -24,6 +24,7 @@ import { bucketPutStep } from './events/bucket.ts'
 import { refusedSetting } from './events/callers-settings.ts'
 import { withCatchUp } from './events/catch-up.ts'
 import { pinMismatch, preconditionFailure, topicTakeover, withImpliedContext } from './events/conditions.ts'
+import { strandedWrite } from './events/conflict.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
@@ -127,7 +128,12 @@ function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
 
 function stepOf(facts: EventFacts): Step {
   const unmet = preconditionFailure(facts)
-  const refusal = ownerMismatch(facts) ?? pinMismatch(facts) ?? topicTakeover(facts) ?? bypassFailure(facts)
+  const refusal =
+    ownerMismatch(facts) ??
+    pinMismatch(facts) ??
+    topicTakeover(facts) ??
+    bypassFailure(facts) ??
+    strandedWrite(facts)
   // A condition that the client has given is reported first, and one that is only implied last.
   const mismatch = 'conditions' in facts.request ? (unmet ?? refusal) : (refusal ?? unmet)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }

@@ -67,7 +67,7 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
-  /** The object's live versions (neither deleted nor expired), in the order of their dots. One stands for all that count as one. */
+  /** The object's live versions (neither deleted nor expired), with the latest write last. One stands for all that count as one. */
   readonly live: readonly Sibling[]
   /** If the record has siblings: the stored versions that each live one stands for, by its `dot` object, which its copies share. */
   readonly standsFor?: ReadonlyMap<Dot, readonly Dot[]>

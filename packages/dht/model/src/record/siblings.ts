@@ -2,7 +2,7 @@
 // because a later write may know only some of them. If `merge` removed the others, its result would depend on the order of merging.
 import type { Quorum } from '../quorum.ts'
 import { areRelated } from './history.ts'
-import { isRemnant } from './lineage.ts'
+import { clientTimeOf, isRemnant } from './lineage.ts'
 import { latestOwnership, ownershipAmong, titleOf } from './ownership.ts'
 import {
   combine,
@@ -41,12 +41,11 @@ export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
 }
 
-/** The versions that are neither deleted nor expired at `now`. The last stands for the object, so remnants come first. */
+/** The versions that are neither deleted nor expired at `now`: remnants first, and the latest write last. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   const live = reconciledSiblings(record).filter((version) => isLive(version, now))
-  if (live.length < 2) return live
-  if (areAllBlind(live)) return live.sort((a, b) => a.writtenAt - b.writtenAt)
-  return live.sort((a, b) => Number(isRemnant(b)) - Number(isRemnant(a)))
+  const timeOf = (version: Sibling): number => (isRemnant(version) ? -1 : clientTimeOf(version))
+  return live.length < 2 ? live : live.sort((a, b) => timeOf(a) - timeOf(b))
 }
 
 /** Whether the versions are plain values of which the latest is the value. */
@@ -148,7 +147,7 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 
 /**
  * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code and owner are in one
- * group: with different code, it is not clear whose onMerge should run. Groups and versions are in the order of the dots.
+ * group: with different code, it is not clear whose onMerge should run.
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []

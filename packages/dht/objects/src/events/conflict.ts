@@ -6,6 +6,7 @@ import {
   encodeValue,
   type Failure,
   hasSeen,
+  isGetOrCall,
   type PutRequest,
   type RecordDeclaration,
   type Sibling
@@ -15,6 +16,7 @@ import { dotsOf, storedAs } from '../edits.ts'
 import { needsAdoption } from '../owners.ts'
 import { decidingVersions } from '../rivals.ts'
 import { type EventFacts, propertiesOf } from '../step.ts'
+import { deploys } from '../turn-request.ts'
 import { mergedStateParts } from './crdt.ts'
 
 export const IN_CONFLICT: Failure = {
@@ -26,6 +28,20 @@ export const IN_CONFLICT: Failure = {
 /** Whether a write is missing from the live versions, because its upgrade has failed. A former owner's does not count. */
 export function lacksWrite({ rivalry }: EventFacts): boolean {
   return rivalry?.replaced?.some((replaced) => !needsAdoption(replaced)) === true
+}
+
+/** A failure if the key only looks free: the deploy that a write has missed was followed by a deletion. */
+export function strandedWrite(facts: EventFacts): Failure | undefined {
+  const { live, request } = facts
+  if (live.length > 0 || !lacksWrite(facts)) return undefined
+  const isRemedy = request.op === 'put' && (deploys(request) || request.restored !== undefined)
+  return isGetOrCall(request) || (request.op === 'put' && !isRemedy) ? STRANDED : undefined
+}
+
+const STRANDED: Failure = {
+  code: 'CONFLICT',
+  message:
+    'a write has survived the deletion of the object, but its upgrade has failed. To recover it, deploy code whose onUpgrade accepts its state. To discard it, delete the object again'
 }
 
 /** Whether the object's handlers have no one state to answer from. */

@@ -36,7 +36,7 @@ import { withChosenLifetime, withLongestLifetime } from './lifetime-of-merge.ts'
 import { type Merged, type MergeResult, mergeAll } from './merge-in-pairs.ts'
 import { applyTimerActions, timersFull } from './timers.ts'
 
-/** Versions with the same code, to be merged, in the order of their dots. */
+/** Versions with the same code, to be merged. */
 type Group = readonly Sibling[]
 
 /** Whether a get would merge some of the live versions. */
