@@ -263,7 +263,7 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'a list. Each item has `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/testing.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#a-write-during-a-deploy), `writtenAt` and `expiresAt` (milliseconds since 1970)',
+      'a list. Each item has `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner` (the node that put it), `ownedBy` and `handedTo` (public keys), `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, [`timerFailures`](../build/testing.md#timers), [`upgradeFailure`](../build/objects/concurrent.md#deploys), `writtenAt` and `expiresAt` (milliseconds since 1970)',
     replicas:
       'a list. Each item has `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',

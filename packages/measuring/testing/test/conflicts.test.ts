@@ -1,0 +1,209 @@
+// Versions that nothing merges: when they conflict, what requests do meanwhile, and what resolves them.
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { classCode } from '../../../../test/support/class-code.ts'
+import type { TestNode } from '../src/index.ts'
+import { twoSides } from './two-sides.ts'
+
+const CONFLICT = { code: 'CONFLICT' }
+
+const counter = (more = '') => `export default {
+  n: 0,
+  onPut() { comet.setTimer('once', { after: '1h' }) },
+  onUpdate({ add, answers }) { this.n += add; if (answers) comet.answer(this.n) },
+  onTimer() { this.n += 100 },
+  onGet() { return this.n },
+  ${more}
+}`
+
+const add = (node: TestNode, value: number | object, options = {}) =>
+  node.put('k', { value: typeof value === 'number' ? { add: value } : value, update: true, ...options })
+
+/** The left side writes a second before the right one. */
+async function crossed(code: string | undefined, write: (node: TestNode, at: number) => Promise<unknown>, options = {}) {
+  const sides = await twoSides(code, options)
+  await sides.split()
+  await write(sides.left, 1)
+  await sides.network.advance('1s')
+  await write(sides.right, 2)
+  await sides.heal()
+  return sides
+}
+
+async function assertConflict({ right }: { right: TestNode }, values: unknown[]) {
+  const result = await right.get('k')
+  assert.deepEqual(result.siblings?.map(({ value }) => value), values)
+  assert.throws(() => result.value, CONFLICT)
+  return result.context
+}
+
+describe('equal results', () => {
+  test('of different requests conflict, also after a further update', async () => {
+    await using sides = await crossed(counter(), (node) => add(node, 1))
+    await assertConflict(sides, [1, 1])
+    await add(sides.left, 1)
+    await assertConflict(sides, [1, 2])
+  })
+
+  test('of different requests both reach onMerge', async () => {
+    const code = counter('onMerge(all) { this.n = 10 * all.length }')
+    await using sides = await crossed(code, (node) => add(node, 1))
+    assert.deepEqual(await sides.answers(), [20])
+  })
+
+  test('of one request that both sides have run count as one', async () => {
+    await using sides = await crossed(counter(), (node) => add(node, 1, { idempotencyKey: 'the-same-request' }))
+    assert.equal((await sides.right.get('k')).value, 1)
+  })
+
+  test('conflict if only the last request was the same', async () => {
+    await using sides = await crossed(counter(), async (node) => {
+      await add(node, 1)
+      await add(node, 1, { idempotencyKey: 'the-same-request' })
+    })
+    await assertConflict(sides, [2, 2])
+  })
+
+  test('of the same creation and the same tick count as one', async () => {
+    await using sides = await crossed(undefined, (node) => node.put('k', { code: counter() }))
+    await sides.split()
+    await sides.network.advance('2h')
+    await sides.heal()
+    assert.equal((await sides.right.get('k')).value, 100)
+  })
+
+  test('still conflict after an export and an import', async () => {
+    await using sides = await crossed(counter(), (node) => add(node, 1))
+    const [{ versions }] = (await sides.left.exportOne('k')).objects
+    await sides.left.import('k', versions)
+    await assertConflict(sides, [1, 1])
+  })
+})
+
+describe('plain values', () => {
+  for (const order of ['left first', 'right first'])
+    test(`without a context, the latest is the value (${order})`, async () => {
+      await using sides = await twoSides(undefined)
+      const [first, second] = order === 'left first' ? [sides.left, sides.right] : [sides.right, sides.left]
+      await sides.split()
+      await first.put('k', { value: 'early' })
+      await sides.network.advance('1s')
+      await second.set('k', 'late')
+      await sides.heal()
+      await sides.network.advance('2m')
+      assert.equal((await first.get('k')).value, 'late')
+      assert.deepEqual(await sides.answers(), ['early', 'late'])
+      assert.equal((await first.inspect('k')).stuck, undefined)
+    })
+
+  test('conflict if one has a context, until a put has the context of both', async () => {
+    await using sides = await crossed(undefined, async (node, at) =>
+      node.put('k', { value: 'same', ...(at === 1 && { context: (await node.get('k')).context }) })
+    )
+    const context = await assertConflict(sides, ['same', 'same'])
+    await sides.right.put('k', { value: 'both', context })
+    assert.equal((await sides.right.get('k')).value, 'both')
+  })
+
+  test('conflict if they were put on a condition', async () => {
+    await using sides = await crossed(undefined, (node, at) => node.put('k', { value: at, ifAbsent: true }))
+    await assertConflict(sides, [1, 2])
+  })
+
+  test('that one node puts with the same context are two', async () => {
+    await using sides = await twoSides(undefined)
+    const { context } = await sides.right.get('k')
+    for (const _ of [1, 2]) await sides.right.put('k', { value: 1, context })
+    await assertConflict(sides, [1, 1])
+  })
+})
+
+describe('during a conflict', () => {
+  test('updates go to the latest sibling, unless they answer', async () => {
+    await using sides = await crossed(counter(), add)
+    for (const node of [sides.left, sides.right, sides.left]) {
+      await add(node, 10)
+      await sides.network.advance('1s')
+    }
+    await assert.rejects(add(sides.right, { add: 5, answers: true }), CONFLICT)
+    await assertConflict(sides, [1, 32])
+  })
+
+  test('an update with the context resolves it, and may answer', async () => {
+    await using sides = await twoSides(counter())
+    const { context: early } = await sides.right.get('k')
+    await sides.split()
+    await add(sides.left, 1)
+    await sides.network.advance('1s')
+    await add(sides.right, 2)
+    await sides.heal()
+    await add(sides.right, 10, { context: early })
+    const context = await assertConflict(sides, [1, 12])
+    assert.equal((await add(sides.right, { add: 1, answers: true }, { context })).value, 13)
+    assert.equal((await sides.right.get('k')).value, 13)
+  })
+
+  test("a stranger's update with the context discards nothing", async () => {
+    await using sides = await crossed(counter(), add)
+    const context = await assertConflict(sides, [1, 2])
+    await add(sides.right, 10, { context })
+    await assertConflict(sides, [1, 12])
+  })
+
+  test('a method may only write, until a deploy brings an onMerge', async () => {
+    const source = (more = '') => `export default class List {
+      static ordered = false
+      items: number[] = []
+      add(item: number) { this.items.push(item) }
+      take() { return this.items.pop() }
+      find(item: number) { if (this.items.includes(item)) return true }
+      need(item: number) { if (!this.items.includes(item)) throw new Refusal('MISSING') }
+      all() { return this.items.toSorted() }
+      ${more}
+    }`
+    await using sides = await twoSides(undefined)
+    const [left, right] = [sides.left, sides.right].map((node) => node.object('list', 'a'))
+    await sides.left.classes.deploy('list', { code: await classCode(source()) })
+    await left.add(0)
+    await sides.network.advance('10s')
+    await sides.split()
+    await left.add(1)
+    await right.add(2)
+    await sides.heal()
+    await right.add(3)
+    for (const call of [right.all, right.take, () => right.find(9), () => right.need(1)])
+      await assert.rejects(async () => call(), CONFLICT)
+    assert.equal((await sides.right.inspect('list/a')).stuck?.[0]?.code, 'NO_MERGE')
+
+    const union = 'onMerge(all: any[]) { this.items = [...new Set<number>(all.flatMap(({ state }) => state.items))] }'
+    await sides.left.classes.deploy('list', { code: await classCode(source(union)) })
+    assert.deepEqual(await left.all(), [0, 1, 2, 3])
+  })
+})
+
+describe('a write whose upgrade has failed', () => {
+  const [strict, lenient] = ['if (n === 2) throw new Error("even")', ''].map((check) => counter(`onUpgrade({ n }) { ${check} }`))
+
+  test('is a conflict until a deploy upgrades it', async () => {
+    await using sides = await crossed(counter(), (node, at) => (at === 1 ? node.deploy('k', { code: strict }) : add(node, 2)))
+    await assertConflict(sides, [0])
+    await assert.rejects(add(sides.right, { add: 1, answers: true }), CONFLICT)
+    await sides.left.deploy('k', { code: lenient })
+    await sides.network.advance('5s')
+    assert.equal((await sides.right.get('k')).value, 2)
+  })
+
+  for (const remedy of ['a deploy', 'a delete'])
+    test(`keeps its key after a deletion, until ${remedy}`, async () => {
+      await using sides = await crossed(counter(), async (node, at) => {
+        if (at === 2) return add(node, 2)
+        await node.deploy('k', { code: strict })
+        await node.delete('k')
+      })
+      await assert.rejects(sides.left.get('k'), CONFLICT)
+      await assert.rejects(sides.left.put('k', { code: counter() }), CONFLICT)
+      await (remedy === 'a deploy' ? sides.left.deploy('k', { code: lenient }) : sides.left.delete('k'))
+      await sides.network.advance('5s')
+      assert.deepEqual(await sides.answers(), remedy === 'a deploy' ? [2] : [])
+    })
+})
