@@ -66,6 +66,7 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/model/codecs', 'packages/dht/model/src/wire/codecs.ts'],
   ['@halley/model/entries', 'packages/dht/model/src/entries.ts'],
   ['@halley/model/json', 'packages/dht/model/src/json.ts'],
+  ['@halley/model/conflict', 'packages/dht/model/src/conflict.ts'],
   ['@halley/model/recovery', 'packages/dht/model/src/recovery.ts'],
   ['@halley/model/retries', 'packages/dht/model/src/retries.ts'],
   ['@halley/model/sessions', 'packages/dht/model/src/sessions.ts'],

@@ -58,11 +58,12 @@ import {
   WAIT_MS,
   withUnknownOutcome
 } from '@halley/model'
+import { extended } from '@halley/model/conflict'
 import { codeWarnings } from '@halley/model/spelling'
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
-import { handlerError, isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import { conflictOf, handlerError, isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
 import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
 import type { SendDirectly } from './direct.ts'
@@ -308,6 +309,8 @@ export class Client {
     onReads?.(readsOf(response) ?? [])
     if (!response.ok) throw this.#errorOf(request, options, response)
     if (response.op !== 'get') throw wrongResponse(response)
+    const failure = conflictOf(request.key, response)
+    if (failure !== undefined) throw this.#errorOf(request, options, { ok: false, failure })
     return resultOf(response, isOrdered(request.key), decoderOf(options))
   }
 
@@ -330,7 +333,7 @@ export class Client {
     if (ownCopy === true) {
       checkOwnCopy(request, wait)
       const response = await this.#send({ ...request, ownCopy }, options)
-      return { ...toGetResult(request.key, response, decoderOf(options)), mayBeStale: true }
+      return extended(toGetResult(request.key, response, decoderOf(options)), { mayBeStale: true } as const)
     }
     const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
     return toGetResult(request.key, await this.#send(request, options, waitMs), decoderOf(options))
@@ -388,9 +391,9 @@ export class Client {
     for await (const { response, isRefused } of this.#cursors(request, caller, signal, user)) {
       if (isRefused && !response.ok) throw errorOf(response.failure)
       if (response.ok) state = toGetResult(key, response, decode)
-      const change = response.ok ? state : { ...state, error: errorFor(request, response.failure) }
+      const change = response.ok ? state : extended(state, { error: errorFor(request, response.failure) })
       const reads = readsOf(response)
-      yield reads === undefined ? change : { ...change, reads }
+      yield reads === undefined ? change : extended(change, { reads })
     }
   }
 

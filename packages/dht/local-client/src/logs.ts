@@ -91,9 +91,10 @@ export class Logs {
       )
   }
 
-  /** Adds the reason why a handler's outcome was refused. */
+  /** Adds the reason why a handler's outcome was refused, or why the object is stuck. The latter is no failure of a handler. */
   rejected({ key, event, failure, invocation }: Rejected): void {
-    this.#addFailure(key, sourceOf(event, invocation), failure, invocation)
+    if (event === 'stuck') this.#add(key, { event, text: `${failure.code}: ${failure.message}` })
+    else this.#addFailure(key, sourceOf(event, invocation), failure, invocation)
   }
 
   /** The lines of an object after the one with this number. */

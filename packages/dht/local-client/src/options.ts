@@ -228,13 +228,15 @@ export interface Answer {
 export interface GetResult<T = Value> extends Answer {
   /** Whether the object exists. */
   readonly found: boolean
-  /** The reply: of the only version, or of the latest by dot if there are siblings. */
+  /** The reply: of the only version, or of the last sibling. Reading it throws CONFLICT if `isConflict`. */
   readonly value?: T
   /** The version's name. */
   readonly version?: string
   /** The public key of the object's owner, if it has one. */
   readonly ownedBy?: string
-  /** All replies, if there are concurrent versions. The application resolves them, and puts the result with the context. */
+  /** The siblings [conflict](../build/objects/concurrent.md#conflicts), so there is no `value`. Combine them, and put the result with the context. */
+  readonly isConflict?: true
+  /** All replies, if there are concurrent versions. A version whose upgrade has failed has none. */
   readonly siblings?: readonly {
     /** The reply of this version. */
     readonly value: T

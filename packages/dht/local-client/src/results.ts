@@ -4,6 +4,7 @@ import {
   decodeValue,
   encodeContext,
   type FailedResponse,
+  isConflict,
   isOrdered,
   type Key,
   type Mutable,
@@ -12,7 +13,8 @@ import {
   showDot,
   type VersionVector
 } from '@halley/model'
-import { HalleyError } from './errors.ts'
+import { asConflict, conflictAt } from '@halley/model/conflict'
+import { errorOf, HalleyError } from './errors.ts'
 import type { GetResult, WriteResult } from './options.ts'
 
 export type Success = Exclude<ClientResponse, FailedResponse>
@@ -35,6 +37,10 @@ export function toGetResult(key: Key, response: Success, decode: ResultDecoder):
   const last = replies.at(-1)
   result.found = last !== undefined
   if (last === undefined) return result
+  if (isConflict(response.replies)) {
+    result.siblings = replies
+    return asConflict(result, () => errorOf(conflictAt(result.context)))
+  }
   result.value = last.value
   result.version = last.version
   if (last.ownedBy !== undefined) result.ownedBy = last.ownedBy

@@ -6,7 +6,7 @@ import { sha256 } from './key.ts'
 import { toLegacyRequest } from './old-data/conditions.ts'
 import { FINGERPRINT_DIGITS } from './record/receipts.ts'
 import type { Attempt, Caller, ClaimableRequest, ClientRequest } from './request.ts'
-import type { ClientResponse, Reply } from './response.ts'
+import { type ClientResponse, isConflict, type Reply } from './response.ts'
 import { encodeMessage } from './wire/codec.ts'
 
 export function mayTakeEffect(request: ClientRequest): boolean {
@@ -79,11 +79,11 @@ export function idReused({ request }: Caller): ClientResponse {
   return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }
 }
 
-/** Whether the object's handler returned nothing, to a client that can be answered later. */
+/** Whether the object's handler returned nothing, to a client that can be answered later. One sibling's reply would hide a conflict. */
 export function awaitsLateReply(response: ClientResponse): boolean {
-  return (
-    response.ok && response.op === 'get' && response.replies.length > 0 && response.replies.every(isSilent)
-  )
+  if (!response.ok || response.op !== 'get') return false
+  const { replies } = response
+  return replies.length > 0 && replies.every(isSilent) && !isConflict(replies)
 }
 
 function isSilent({ silent }: Reply): boolean {

@@ -232,8 +232,10 @@ export const FAILURES = {
     advice: 'Check the key. To create the object, put it without `update`.'
   },
   CONFLICT: {
-    means: 'the context of a delete, or of a put to an ordered object, covers none of the current versions',
-    advice: 'Get the object, and use the context of that response.'
+    means:
+      'concurrent writes [conflict](../build/objects/concurrent.md#conflicts), so the object has no one value or answer; details: context. Or the context of a delete, or of a put to an ordered object, covers none of the current versions',
+    advice:
+      'Get the object, and use the context of that response. Combine the `siblings` of a plain value, and put the result. For code, send an update as its creator, or deploy an `onMerge`.'
   },
   PIN_MISMATCH: {
     means: 'the object’s code does not match the pin, and no handler ran; details: pin, found',

@@ -11,14 +11,17 @@ import {
   type ClientRequest,
   type ClientResponse,
   defined,
+  encodeContext,
   encodeValue,
   type Failure,
+  isConflict,
   type Key,
   type Millis,
   type NodeId,
   REPLICAS,
   VALUE_BYTES
 } from '@halley/model'
+import { conflictAt } from '@halley/model/conflict'
 import {
   type CallAnswer,
   type CallEffect,
@@ -70,7 +73,7 @@ export class Calls {
     const effect = this.#open.get(id)
     if (effect === undefined) return false
     this.#open.delete(id)
-    const failure = response.ok ? tooLargeForHandlers(replyOf(response)) : response.failure
+    const failure = failureOf(effect.call.key, response) ?? tooLargeForHandlers(replyOf(response))
     if (failure === undefined) this.#done(effect, answerTo(response))
     else this.#failed(effect, failure)
     return true
@@ -125,7 +128,10 @@ export class Calls {
     for (const node of nodes) {
       if (node === this.#init.self) onAnswer({ node, failure: OWN_NODE })
       else if (silent.includes(node)) onAnswer({ node, failure: SILENT })
-      else copies.ask(node, request, this.#callerOf(effect), (response) => onAnswer(answerOf(node, response)))
+      else
+        copies.ask(node, request, this.#callerOf(effect), (response) =>
+          onAnswer(answerOf(node, key, response))
+        )
     }
   }
 
@@ -163,8 +169,16 @@ function replyOf(response: ClientResponse): Uint8Array | undefined {
   return response.ok && response.op === 'get' ? response.replies.at(-1)?.value : undefined
 }
 
-function answerOf(node: NodeId, response: ClientResponse): NodeAnswer {
-  if (!response.ok) return { node, failure: response.failure }
+/** A handler gets one value, so it cannot read conflicting versions. */
+function failureOf(key: Key, response: ClientResponse): Failure | undefined {
+  if (!response.ok) return response.failure
+  const hasNoValue = response.op === 'get' && isConflict(response.replies)
+  return hasNoValue ? conflictAt(encodeContext(key, response.context)) : undefined
+}
+
+function answerOf(node: NodeId, key: Key, response: ClientResponse): NodeAnswer {
+  const failure = failureOf(key, response)
+  if (failure !== undefined) return { node, failure }
   const value = replyOf(response)
   return value === undefined ? { node, failure: NO_COPY } : { node, value }
 }

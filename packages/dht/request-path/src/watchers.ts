@@ -21,6 +21,7 @@ import {
   Deadlines,
   type Failure,
   type GetRequest,
+  isConflict,
   isRead,
   isTemporary,
   type Key,
@@ -441,5 +442,6 @@ function isSame(a: ClientResponse, b: ClientResponse): boolean {
   if ((readsOf(a) ?? readsOf(b)) !== undefined) return false
   if (!a.ok || !b.ok) return !a.ok && !b.ok && codeOf(a.failure) === codeOf(b.failure)
   if (a.op !== 'get' || b.op !== 'get' || a.replies.length !== b.replies.length) return false
+  if (isConflict(a.replies) !== isConflict(b.replies)) return false
   return a.replies.every(({ dot }, at) => sameDot(dot, (b.replies[at] as (typeof a.replies)[0]).dot))
 }

@@ -4,6 +4,7 @@
 // Each request is built twice: as `http`, which is sent, and as `signed`, the parts that a user's signature covers (user.ts).
 // It may be retried if it `isRepeatable` (idempotent), or has an `idempotencyKey`, by which nodes recognize a retry. Ordered gets and writes always have a key.
 import { steadyMs } from '@halley/clock'
+import { asConflict, conflictAt } from '@halley/model/conflict'
 import { Caller, type CallerInit } from './caller.ts'
 import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
 import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
@@ -143,7 +144,7 @@ export class KeySpace {
    *
    * For values without code. The handlers of an object make such changes themselves.
    * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
-   * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
+   * @throws HalleyError CONFLICT if they conflict and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
    * not known whether the value was written
    */
   async update<T = Value>(
@@ -286,12 +287,27 @@ function resultOf(reply: Reply): WriteResult {
 /** Decodes the state in an answer. */
 function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
   // Only the client puts an `error` into a state.
-  const { siblings, value, found = true, error: _, ...rest } = body as unknown as Change<unknown>
+  const {
+    siblings,
+    value,
+    found = true,
+    error: _,
+    isConflict: __,
+    ...rest
+  } = body as unknown as Change<unknown>
   if (typeof found !== 'boolean') throw invalidAnswer('it does not say whether there is an object')
   if (!found) return { found, context, ...(rest.revision !== undefined && { revision: rest.revision }) }
   const all = siblings?.map((one) => ({ ...one, value: fromJson(one.value) as T }))
   const last = all?.at(-1) ?? { value: fromJson(value) as T }
   if (last.value === undefined) throw invalidAnswer('it has no value')
+  // A gateway of the previous release does not say whether siblings conflict, so they may.
+  if (all !== undefined && body.isConflict !== false) {
+    const { code, message, details } = conflictAt(context)
+    return asConflict(
+      { ...rest, found, siblings: all, context },
+      () => new HalleyError(code, message, details)
+    )
+  }
   const version = 'version' in last && {
     version: last.version,
     ...(last.ownedBy && { ownedBy: last.ownedBy })

@@ -145,13 +145,15 @@ interface Answer {
 export interface GetResult<T = Value> extends Answer {
   /** Whether the object exists. */
   readonly found: boolean
-  /** The answer of the object: of the only version, or of the latest. */
+  /** The answer of the object: of the only version, or of the last sibling. Reading it throws CONFLICT if `isConflict`. */
   readonly value?: T
   /** The name of the version that `value` comes from. */
   readonly version?: string
   /** The public key of the object's owner, if it has one. */
   readonly ownedBy?: string
-  /** If there are concurrent versions, the answers of all. Resolve them, and put the result with the context. */
+  /** The siblings [conflict](../build/objects/concurrent.md#conflicts), so there is no `value`. Combine them, and put the result with the context. */
+  readonly isConflict?: true
+  /** If there are concurrent versions, the answers of all. A version whose upgrade has failed has none. */
   readonly siblings?: readonly {
     /** The reply of this version. */
     readonly value: T

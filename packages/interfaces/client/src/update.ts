@@ -1,5 +1,5 @@
 // The client's `update`: optimistic concurrency control. It reads a value, changes it, and writes it back on condition that nobody has
-// written meanwhile. Nothing but the value changes: no concurrent version is dropped unread, and the lifetime and N, R and W stay as they
+// written meanwhile. Nothing but the value changes: no conflicting version is dropped unread, and the lifetime and N, R and W stay as they
 // are.
 import { steadyMs } from '@halley/clock'
 import { pause } from './connection.ts'
@@ -33,10 +33,11 @@ export async function update<T>(
   const isValueOnly = ttl === 'keep' && (n ?? r ?? w) === undefined
   for (let attempts = 0; ; attempts++) {
     const read = await object.get()
-    const { found, value: before, context, siblings = [] } = read
+    const { found, context, siblings = [] } = read
+    const before = (siblings.at(-1) ?? read).value
     // The result that needs no write, if there is one. It is serialized first, because `change` may mutate its argument.
     const unchanged = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
-    const value = await applyChange(change, before, siblings)
+    const value = await applyChange(change, before, read)
     if (textOf(value) === unchanged) return updated(value, read)
     try {
       const terms = found
@@ -58,15 +59,15 @@ function updated<T>(value: T, { context, revision }: GetResult<T> | WriteResult)
 }
 
 /**
- * Runs `change`. Its result replaces all versions, so it must have read the siblings. Getters detect that; the number of its parameters
+ * Runs `change`. Its result replaces all versions, so it must have read conflicting siblings. Getters detect that; the number of its parameters
  * cannot, because a default value hides the parameters after it.
  */
 async function applyChange<T>(
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
   before: T | undefined,
-  versions: readonly { readonly value: T }[]
+  { siblings: versions = [], isConflict, context }: GetResult<T>
 ): Promise<T> {
-  let isRead = versions.length === 0
+  let isRead = !isConflict
   const siblings = versions.map(({ value }) => value)
   for (const [at, { value }] of versions.entries())
     Object.defineProperty(siblings, at, {
@@ -84,7 +85,7 @@ async function applyChange<T>(
   textOf(value)
   if (isRead) return value
   const message = `the object has ${versions.length} concurrent versions, and nothing was written; the function gets them as its second argument, and has to make one value of them`
-  throw new HalleyError('CONFLICT', message, { siblings: versions.length })
+  throw new HalleyError('CONFLICT', message, { siblings: versions.length, context })
 }
 
 /** Completes N, R and W from the object, because a node would fill in missing ones from its own defaults. */

@@ -2,6 +2,7 @@
 //
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends nonsense, when the signature or the JWT
 // is too old, or when the user changes. The next round resumes from the last state, unless that was another user's.
+import { extended } from '@halley/model/conflict'
 import { recoveryOf } from '@halley/model/recovery'
 import { causeOf } from '@halley/model/retries'
 import { type HttpRequest, pause, type Reply, type RequestOptions } from './connection.ts'
@@ -216,6 +217,6 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.#isInterrupted = true
     this.#isWithdrawn ||= error.details.reads !== undefined
     const last = this.#isWithdrawn ? undefined : this.#last?.state
-    this.states.show({ ...(last ?? this.#watched.initial), error })
+    this.states.show(extended(last ?? this.#watched.initial, { error }))
   }
 }

@@ -47,10 +47,29 @@ test('concurrent versions are all there, and one put ends them', async (t) => {
   const client = connected(t)
   const absent = await client.get('two')
   for (const value of [1, 2]) await client.put('two', { value, context: absent.context })
-  const { siblings = [], value, context } = await client.get<number>('two')
-  assert.deepEqual([siblings.map((one) => one.value), value], [[1, 2], 2])
+  const result = await client.get<number>('two')
+  const { siblings = [], context } = result
+  assert.deepEqual(
+    siblings.map((one) => one.value),
+    [1, 2]
+  )
+  assert.throws(() => result.value, { name: 'HalleyError', code: 'CONFLICT', details: { context } })
+  assert.equal(JSON.parse(JSON.stringify({ ...result })).isConflict, true)
   await client.put('two', { value: 3, context })
   assert.equal((await client.get('two')).siblings, undefined)
+})
+
+test('siblings that do not conflict have a value, which an update may change without reading them', async (t) => {
+  const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
+  await node.set('latest', 2)
+  const stored = await node.get('latest')
+  t.mock.method(node, 'get', async () => ({ ...stored, siblings }))
+  const replaced = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  const client = createClient({ nodes: replaced.url })
+  t.after(() => Promise.all([client.close(), replaced.stop()]))
+  const result = await client.get('latest')
+  assert.deepEqual([result.value, result.siblings, result.isConflict], [2, siblings, undefined])
+  assert.equal((await client.update<number>('latest', (count = 0) => count + 1)).value, 3)
 })
 
 test('an object answers a put', async (t) => {

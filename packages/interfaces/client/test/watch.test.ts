@@ -36,6 +36,17 @@ async function until<T>(states: AsyncIterator<Change<T>, void>, value: T | undef
   }
 }
 
+test('a conflict stays one while the node is unreachable', async (t) => {
+  const own = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  const { context } = await node.get('disputed')
+  for (const value of [1, 2]) await node.put('disputed', { value, context })
+  const states = connected(t, { nodes: own.url, timeoutMs: 2_000 }).watch('disputed')
+  await states.next().finally(() => own.stop())
+  const { value: state } = await states.next()
+  assert.ok(state?.error)
+  assert.throws(() => state.value, { code: 'CONFLICT' })
+})
+
 test('a watch shows the current state and each later one, until it is left', async (t) => {
   const client = connected(t)
   const states = client.watch<string>('colour')
@@ -45,8 +56,9 @@ test('a watch shows the current state and each later one, until it is left', asy
   const { found, version } = await until(states, 'blue')
   assert.deepEqual([found, version], [true, versions[0]])
   await client.put('colour', { value: 'red', context: absent.context })
-  const { siblings = [] } = await until(states, 'red')
-  assert.deepEqual(siblings.map(({ value }) => value).sort(), ['blue', 'red'])
+  const { value: conflict } = await states.next()
+  assert.deepEqual(conflict?.siblings?.map(({ value }) => value).sort(), ['blue', 'red'])
+  assert.throws(() => conflict?.value, { code: 'CONFLICT' })
   await client.delete('colour')
   assert.equal((await until(states, undefined)).found, false)
   assert.ok(context)

@@ -7,7 +7,7 @@ import test, { type TestContext } from 'node:test'
 import { sha256 } from '@halley/model'
 import type { FastifyInstance } from 'fastify'
 import { type GetResult, HalleyError } from 'halley'
-import { ABSENT, type Asked, GOT } from './fake-node.ts'
+import { ABSENT, type Asked, conflictOf, GOT } from './fake-node.ts'
 import { ask, bearer, fileOf, type Got, JSON_BODY, opened, type Served, served } from './served.ts'
 
 interface Request {
@@ -79,8 +79,9 @@ const CASES: Record<string, Case> = {
   },
   'concurrent versions': {
     ...FAST_GET,
-    ...getting({ ...GOT, siblings: SIBLINGS }),
+    ...getting(conflictOf(SIBLINGS)),
     status: 300,
+    code: 'CONFLICT',
     answer: { siblings: SIBLINGS },
     answerHeaders: { etag: '"ctx.1-2"' }
   },

@@ -145,7 +145,7 @@ test('a client that has the value gets 304, but answers of handlers are always s
   assert.equal(await lengthOf('HEAD', tag), await lengthOf('GET', '"x"'))
 
   const siblings = [{ value: 1, version: 'a:1' }].concat({ value: 2, version: 'b:1' })
-  node.getting = async () => ({ ...GOT, context: SEEN, usage: NO_USAGE, siblings })
+  node.getting = async () => ({ ...GOT, context: SEEN, usage: NO_USAGE, siblings, isConflict: true })
   assert.deepEqual(await known(tag), [300, false, `"${SEEN}-2"`, 'no-store'])
 
   node.getting = async () => ({ ...GOT, context: SEEN })

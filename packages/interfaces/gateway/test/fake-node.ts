@@ -1,5 +1,7 @@
 // A HalleyNode without a network: it answers what the test tells it to, and remembers what it was asked.
+
 import { DECODER } from '@halley/model'
+import { asConflict } from '@halley/model/conflict'
 import {
   type Change,
   type CopiesView,
@@ -30,6 +32,12 @@ import {
 import { TIMING_BOUNDS } from 'halley/internal'
 
 const USAGE = { instructions: 31, steps: 7, memory: 1_000 }
+
+/** A get of conflicting versions. */
+export function conflictOf(siblings: NonNullable<GetResult['siblings']>): GetResult {
+  const { value: _, version: __, ...rest } = GOT
+  return asConflict({ ...rest, siblings }, () => new Error('the value of a conflict was read'))
+}
 
 export const WRITTEN: WriteResult = {
   versions: ['a1b2c3d4:1'],

@@ -18,7 +18,7 @@ import { Connections } from '../src/connections/connections.ts'
 import { Incidents } from '../src/connections/incidents.ts'
 import { objectRoutes } from '../src/routes/objects.ts'
 import { RouteTable } from '../src/routes/table.ts'
-import { ABSENT, FakeNode, GOT, WRITTEN } from './fake-node.ts'
+import { ABSENT, conflictOf, FakeNode, GOT, WRITTEN } from './fake-node.ts'
 import { connected as connectedRaw, served } from './served.ts'
 
 /** Sends a get over the connection, and resolves to the bytes of the answer. */
@@ -54,7 +54,7 @@ test('the fast path answers exactly as fastify does, byte for byte', async (t) =
   const siblings = ['one', 'two'].map((value) => ({ value, version: `${value}:1` }))
   const answers: Record<number, () => Promise<GetResult>> = {
     200: async () => ({ ...GOT, value: new Uint8Array([1, 2, 3]) }),
-    300: async () => ({ ...GOT, siblings }),
+    300: async () => conflictOf(siblings),
     404: async () => ABSENT,
     429: () => Promise.reject(new HalleyError('BUSY', 'é', { retryAfterMs: 1_500 })),
     503: () => Promise.reject(new HalleyError('READ_QUORUM_UNMET', 'too few')),

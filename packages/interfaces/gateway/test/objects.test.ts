@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError } from 'halley'
-import { ABSENT, GOT, WRITTEN } from './fake-node.ts'
+import { ABSENT, conflictOf, GOT, WRITTEN } from './fake-node.ts'
 import { CODE_BODY, JSON_BODY, served } from './served.ts'
 
 test('a put takes value, code, quorum and lifetime from its JSON body, and the context from the header', async (t) => {
@@ -62,18 +62,41 @@ test('a get passes payload and wait, and answers with value, version, usage and 
   })
 })
 
-test('concurrent versions are all answered, with status 300 and the context', async (t) => {
+test('a conflict has the status 300, its siblings, the context and the remedy, but no value', async (t) => {
   const { node, ask } = await served(t)
   const siblings = [
     { value: 1n, version: 'a:1' },
     { value: 'two', version: 'b:1' }
   ]
-  node.getting = async () => ({ ...GOT, value: 'two', version: 'b:1', siblings })
+  node.getting = async () => conflictOf(siblings)
   const got = await ask('GET', '/v1/objects/k')
   assert.equal(got.status, 300)
   assert.deepEqual(got.json.siblings, [{ value: { $bigint: '1' }, version: 'a:1' }, siblings[1]])
   assert.equal(got.json.context, 'ctx.1')
   assert.equal(got.headers['halley-context'], 'ctx.1')
+  assert.deepEqual([got.json.isConflict, 'value' in got.json], [true, false])
+  assert.match(JSON.stringify(got.json.error), /"code":"CONFLICT".*put the result/)
+})
+
+test('a conflict with a single sibling is not mistaken for the version that a client has', async (t) => {
+  const { node, ask } = await served(t)
+  const tags = []
+  for (const result of [GOT, conflictOf([{ value: 1, version: 'a:1' }])]) {
+    node.getting = async () => result
+    tags.push((await ask('GET', '/v1/objects/k')).headers.etag)
+  }
+  assert.notEqual(tags[0], tags[1])
+})
+
+test('siblings that do not conflict have the status 200, and a value', async (t) => {
+  const { node, ask } = await served(t)
+  const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
+  node.getting = async () => ({ ...GOT, value: 2, siblings })
+  const { status, json } = await ask('GET', '/v1/objects/k')
+  assert.deepEqual(
+    [status, json.value, json.siblings, json.isConflict, json.error],
+    [200, 2, siblings, false, undefined]
+  )
 })
 
 test('get, delete and inspect of a missing object are answered with 404 NOT_FOUND', async (t) => {

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { describe, it, type TestContext } from 'node:test'
 import { type Change, HalleyError } from 'halley'
-import { ABSENT, GOT } from './fake-node.ts'
+import { ABSENT, conflictOf, GOT } from './fake-node.ts'
 import { served } from './served.ts'
 
 /** Changes that the test pushes. */
@@ -66,13 +66,16 @@ describe('a watch over HTTP', () => {
     })
     const error = new HalleyError('HANDLER_THREW', 'no', { line: 3 })
     const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
-    fed.push(ABSENT, { ...GOT, error }, { ...GOT, siblings })
+    fed.push(ABSENT, { ...GOT, error }, conflictOf(siblings))
     assert.equal(await next(), 'id: ctx.2-0\ndata: {"found":false,"context":"ctx.2"}')
     assert.equal(
       await next(),
       'event: error\ndata: {"error":{"line":3,"code":"HANDLER_THREW","message":"no"}}'
     )
-    assert.match(await next(), /^id: ctx\.1-2\n.*"siblings":\[\{"value":1,"version":"a:1"\},/)
+    assert.match(
+      await next(),
+      /^id: ctx\.1-2\ndata: \{"found":true,"siblings":\[\{"value":1,"version":"a:1"\},.*"isConflict":true,"error":\{"code":"CONFLICT"/
+    )
   })
 
   it('does not repeat the state that the client has', async (t) => {

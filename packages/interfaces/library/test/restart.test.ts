@@ -54,7 +54,7 @@ test('a node that starts on an old copy of its folder makes no acknowledged writ
   await eventually(() => restored.put('key', { value: 'three', context, ...quorum, w: 1 }))
   await start('a')
   const values = async (): Promise<unknown[]> => {
-    const { value, siblings = [{ value }] } = await restored.get('key')
+    const { siblings = [] } = await restored.get('key')
     const found = siblings.map((sibling) => sibling.value).sort()
     assert.ok(found.length > 1 && !found.includes('one'), String(found))
     return found

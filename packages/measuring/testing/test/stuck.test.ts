@@ -42,14 +42,23 @@ async function notices(node: TestNode): Promise<string[]> {
   return notices.map(({ kind, keys = [] }) => [kind, ...keys].join(' '))
 }
 
+test('the report is no failure of a handler', async (t) => {
+  const { network, west, cross, logged } = await start(t)
+  await west.put('bare', { code: objectWith() })
+  await cross('bare')
+  await network.advance('2m')
+  assert.deepEqual(new Set(logged('bare').map(({ failed }) => failed)), new Set([undefined]))
+})
+
 test('siblings that last are reported with their cause, also after a restart, until the remedy', async (t) => {
   const { network, west, east, apart, add, logged } = await start(t)
   await west.put('bare', { code: objectWith() })
   await west.put('old', { code: objectWith(UNION) })
-  await west.set('plain', 0)
+  const first = await west.set('plain', 0)
   const upgrade = `${UNION}, onUpgrade({ items }) { if (items.length > 0) throw new Error('no'); return { items } }`
   await apart(async () => {
-    for (const node of [west, east]) await Promise.all([add(node, 'bare'), node.set('plain', node.id)])
+    for (const node of [west, east])
+      await Promise.all([add(node, 'bare'), node.put('plain', { value: node.id, context: first.context })])
     await west.deploy('old', { code: objectWith(upgrade) })
     await add(east, 'old')
     await west.put('two', { code: `export default { items: ['a'], ${UNION} }` })
@@ -146,10 +155,11 @@ test('each way in which a merge fails is reported, until a deploy fixes it', asy
 test('what a merge, a client or an expiry resolves is not reported, or no longer', async (t) => {
   const { network, west, east, apart, add, logged } = await start(t)
   await west.put('merging', { code: objectWith(UNION) })
+  const absent = await west.get('brief')
   await apart(async () => {
     for (const node of [west, east]) {
       await Promise.all([add(node, 'merging'), node.set('plain', node.id), node.set('equal', 1)])
-      await node.put('brief', { value: node.id, ttl: '5m' })
+      await node.put('brief', { value: node.id, ttl: '5m', context: absent.context })
     }
   })
   // Two clients keep crossing, and each replaces what it has read.

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { FakeNode, GOT, INSPECTED, WRITTEN } from '../../../interfaces/gateway/test/fake-node.ts'
+import { conflictOf, FakeNode, GOT, INSPECTED, WRITTEN } from '../../../interfaces/gateway/test/fake-node.ts'
 import { type Captured, captured, GREETING } from './captured.ts'
 
 async function served(
@@ -100,10 +100,7 @@ test('put says where nothing has changed, and where there are several versions',
   const kept = await ask('put', 'k', '--value', '1', '--update')
   assert.match(kept.out, /^k is unchanged, because its onUpdate kept it\n {2}answer +\[1\]/)
   node.putting = async () => ({ ...WRITTEN, concurrent: ['a:1', 'b:1'] })
-  assert.match(
-    (await ask('put', 'k', '--value', '1')).out,
-    /2 concurrent versions.*\n {2}halley set k VALUE$/
-  )
+  assert.match((await ask('put', 'k', '--value', '1')).out, /2 concurrent versions.*\n {2}halley get k$/)
   node.putting = async () => ({ ...WRITTEN, code: 'ab', concurrent: ['a:1', 'b:1'] })
   const updated = await ask('put', 'k', '--value', '1', '--update')
   assert.match(updated.out, /2 concurrent versions.*\n {2}halley get k$/)
@@ -111,20 +108,30 @@ test('put says where nothing has changed, and where there are several versions',
 
 test('the advice for concurrent versions never removes code', async (t) => {
   const { node, ask } = await served(t)
-  node.getting = async () => ({
-    ...GOT,
-    siblings: [
-      { value: 1, version: 'a:1' },
-      { value: 2, version: 'b:1' }
-    ]
-  })
-  const [active] = INSPECTED.versions
-  const { codeHash: _, ...plain } = active!
-  const advice = async (...versions: (typeof active)[]) => {
-    node.inspecting = async () => ({ ...INSPECTED, versions: versions.map((version) => version!) })
+  node.getting = async () => conflictOf([1, 2].map((value) => ({ value, version: `a:${value}` })))
+  const active = { ...INSPECTED.versions[0]!, handlers: ['onUpdate'] }
+  const { codeHash: _, ...plain } = active
+  const advice = async (...versions: typeof INSPECTED.versions) => {
+    node.inspecting = async () => ({ ...INSPECTED, versions })
     return (await ask('get', 'k')).out
   }
   assert.match(await advice(plain, plain), /halley put k --value … --context ctx\.1$/)
-  assert.match(await advice(active, active), /halley deploy k FILE\n.*\n {2}halley put k --value … --update$/)
+  assert.match(
+    await advice(active, active),
+    /halley deploy k FILE\n.*\n {2}halley put k --value … --update --context ctx\.1$/
+  )
+  assert.match(await advice(active, { ...active, handlers: [] }), /halley deploy k FILE$/)
+  assert.match((await ask('inspect', 'note/a')).out, /halley deploy FILE .*instance of the class note/)
+  const upgradeFailure = { codeHash: 'ab', code: 'HANDLER_THREW' }
+  assert.match(await advice(active, { ...active, upgradeFailure }), /onUpgrade.*\n {2}halley deploy k FILE$/)
   assert.match(await advice(active, plain), /halley set k VALUE --update$/)
+})
+
+test('get shows the value and the siblings of versions that do not conflict', async (t) => {
+  const { node, ask } = await served(t)
+  const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
+  node.getting = async () => ({ ...GOT, value: 2, version: 'a:2', siblings })
+  const { code, out } = await ask('get', 'k')
+  assert.equal(code, 0)
+  assert.match(out, /^2\n {2}version +a:2\n {2}sibling +a:1 1\n/)
 })

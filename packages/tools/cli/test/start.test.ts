@@ -87,12 +87,16 @@ test('concurrent versions are shown with the command that replaces them', async 
   const ofNothing = JSON.parse(absent.err).error.context
   for (const value of ['1', '{"$bigint": "2"}'])
     await captured('put', "it's", '--value', value, '--context', ofNothing, ...at)
-  const { code, out } = await captured('get', "it's", ...at)
-  assert.equal(code, 0)
+  const { code, out, err } = await captured('get', "it's", ...at)
+  assert.equal(code, 1)
+  assert.match(err, /\(CONFLICT\)$/)
+  const json = await captured('get', "it's", '--json', ...at)
+  assert.deepEqual([json.code, JSON.parse(json.out).siblings.length], [1, 2])
   assert.match(out, /^2 concurrent versions/)
   assert.match(out, /\{"\$bigint":"2"\}/)
   const context = /halley put 'it'\\''s' --value … --context (\S+)$/.exec(out)?.[1]
   assert(context !== undefined)
+  assert.ok((await captured('inspect', "it's", ...at)).out.includes(`--value … --context ${context}\n`))
   await captured('put', "it's", '--value', '3', '--context', context, ...at)
   assert.match((await captured('get', "it's", ...at)).out, /^3\n {2}version/)
 })

@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import type { Change } from 'halley'
-import { ABSENT, FakeNode, GOT } from '../../../interfaces/gateway/test/fake-node.ts'
+import { ABSENT, conflictOf, FakeNode, GOT } from '../../../interfaces/gateway/test/fake-node.ts'
 import { captured, running } from './captured.ts'
 import { badGateway, startProxy } from './proxy.ts'
 
@@ -38,6 +38,17 @@ test('watch prints each state, and continues where it was when the node is back'
   assert.equal(program.lines.length, 3)
   program.child.kill('SIGINT')
   await program.ended
+})
+
+test('watch prints a conflict with all its siblings, and continues', async (t) => {
+  const node = new FakeNode()
+  const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
+  node.watching = showing(conflictOf(siblings), { ...GOT, context: 'ctx.9', siblings })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const program = running(t, ['watch', 'k', '--node', gateway.url])
+  assert.match(await program.says('conflict'), /Z conflict: 1, 2 \("halley inspect"/)
+  assert.match(await program.says('hello'), /Z "hello"$/)
 })
 
 test('watch fails if the node does not answer, or refuses', async (t) => {

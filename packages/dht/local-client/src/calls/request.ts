@@ -3,15 +3,22 @@ import {
   type ClientResponse,
   type ConnectionTerms,
   type EncodedValue,
+  encodeContext,
   encodeValue,
+  type Failure,
+  type GetResponse,
   type InstanceTerms,
+  isConflict,
+  type Key,
   OUT_OF_TURN,
   PAYLOAD_BYTES,
   type ResultDecoder,
   refuserOf,
   type SeenRead,
-  type Value
+  type Value,
+  withUnknownOutcome
 } from '@halley/model'
+import { conflictAt } from '@halley/model/conflict'
 import { HalleyError, publicError } from '../errors.ts'
 import type { CallResult } from '../options.ts'
 
@@ -42,6 +49,18 @@ function argumentError(args: readonly Value[]): unknown {
   } catch (error) {
     return error
   }
+}
+
+const NOTHING = encodeValue(null)
+
+/**
+ * The failure of a call that has several results, or that waits for a later one. A coordinator of
+ * the previous release answers like this, after it has run the method and stored what it changed.
+ */
+export function conflictOf(key: Key, { replies, context }: GetResponse): Failure | undefined {
+  if (!isConflict(replies)) return undefined
+  const returnsNothing = replies.every(({ value, silent }) => !silent && Buffer.compare(value, NOTHING) === 0)
+  return returnsNothing ? undefined : withUnknownOutcome(conflictAt(encodeContext(key, context)))
 }
 
 /** @param isOrdered whether the instance has a revision, which is the only entry of its context */

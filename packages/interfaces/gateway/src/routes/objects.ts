@@ -40,6 +40,7 @@ import { SET_QUERY, senderOf, usualFormOf, usualPut } from './direct.ts'
 import { type JsonWriter, jsonDecoderFor, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
 import { mayOperate } from './may-operate.ts'
 import { peek } from './peek.ts'
+import { SIBLING_FIELDS, siblingFields, tagOfRead } from './siblings.ts'
 import { watchRoute } from './watching.ts'
 
 // Descriptions that several routes share.
@@ -225,8 +226,8 @@ const GET: RouteDescription = {
       'the `ETag` of an earlier response: the status is 304 if the value is unchanged and no handler ran'
   },
   statuses: {
-    200: 'there is one version',
-    300: 'there are concurrent versions: combine them, and PUT the result with the context. If they have code, deploy it with `crdt` fields or an `onMerge`',
+    200: 'the object has one value',
+    300: 'concurrent versions [conflict](../build/objects/concurrent.md#conflicts). The body has `siblings`, `context` and `error`, but no `value`',
     304: 'the client already has this response'
   },
   answerHeaders: { ...ANSWER_HEADERS, ...TAG },
@@ -234,8 +235,9 @@ const GET: RouteDescription = {
     value: 'the result of `onGet`, or the state',
     version: 'name of the version',
     ownedBy: 'the public key of its owner, if it has one',
-    siblings: 'with status 300, instead of these three: the same for each version',
-    context: 'with status 300: the same as the header',
+    ...SIBLING_FIELDS,
+    error: 'in a conflict: the `code` `CONFLICT`, and a `message` that says how to resolve it',
+    context: 'with `siblings`: the same as the header',
     mayBeStale: '`true` with `ownCopy`; otherwise absent',
     ...WORK
   },
@@ -405,9 +407,9 @@ async function get(store: ObjectStore, call: Call, send: SendDirectly | undefine
   const { context } = result
   if (!result.found) throw new ObjectNotFound(key, { read: result })
   if ('isWithheld' in result) return { status: 200, headers: tagged(result, tagOf(context)) }
-  const tag = tagOf(context, result.siblings?.length)
+  const tag = tagOfRead(result)
   const headers = tagged(result, tag)
-  const status = result.siblings === undefined ? 200 : 300
+  const status = result.isConflict ? 300 : 200
   const body = gotBody(result, jsonWriterFor(call))
   // A handler may answer differently each time, so its answers are always sent.
   if (ranHandler(result) || !hasTag(call, tag)) return { status, headers, body }
@@ -466,11 +468,10 @@ function writeAnswer(call: Call, written: WriteResult, headers = versionHeaders(
 }
 
 function gotBody(result: GetResult, toJson: JsonWriter): object {
-  const { value, version, ownedBy, siblings, context, revision, usage, coordinator, mayBeStale } = result
-  if (siblings === undefined)
-    return { value: toJson(value ?? null), version, ownedBy, revision, usage, coordinator, mayBeStale }
-  const all = siblings.map((sibling) => ({ ...sibling, value: toJson(sibling.value) }))
-  return { siblings: all, context, usage, coordinator, mayBeStale }
+  const { version, ownedBy, siblings, context, revision, usage, coordinator, mayBeStale } = result
+  const value = result.isConflict ? undefined : toJson(result.value ?? null)
+  const body = { value, version, ownedBy, revision, usage, coordinator, mayBeStale }
+  return siblings === undefined ? body : { ...body, ...siblingFields(result, toJson), context }
 }
 
 function inspectBody({ limits = OBJECT_LIMITS, ...inspection }: Inspection): object {

@@ -6,10 +6,10 @@ import type { Change, HalleyNode } from 'halley'
 import type { Answer, Call, Route, State } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
-import { tagOf } from '../parsing/tags.ts'
 import { ACTING_QUERY, OWNED_BY_QUERY, type RouteDescription } from './description.ts'
 import { withPatches } from './differences.ts'
 import { type JsonWriter, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
+import { SIBLING_FIELDS, siblingFields, tagOfRead } from './siblings.ts'
 
 export const WATCH_HEADERS = {
   'Last-Event-ID':
@@ -46,10 +46,11 @@ export const WATCH: RouteDescription = {
     patch: PATCH,
     version: 'name of the version',
     ownedBy: 'the public key of its owner, if it has one',
-    siblings: 'if there are concurrent versions: `value` and `version` of each',
+    ...SIBLING_FIELDS,
     context: 'for a PUT or DELETE that should supersede these versions',
     revision: 'for an ordered object: as for a get',
-    error: 'in an event `error`: why the object does not answer right now. The events continue'
+    error:
+      'in an event `error`: why the object does not answer right now. The events continue. The state of a conflict has one too, as for a get'
   },
   errors: ['a key', 'a user who signs in', 'BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/objects/colour/watch'
@@ -80,16 +81,14 @@ async function* statesOf(
 }
 
 /** The state's tag equals the ETag of a get. */
-function stateOf(
-  { found, value, version, ownedBy, siblings, context, revision }: Change,
-  toJson: JsonWriter
-): State {
+function stateOf(change: Change, toJson: JsonWriter): State {
+  const { found, isConflict, version, ownedBy, siblings, context, revision } = change
   const body = {
     found,
-    ...(found && { value: toJson(value ?? null), version, ownedBy }),
-    ...(siblings && { siblings: siblings.map((sibling) => ({ ...sibling, value: toJson(sibling.value) })) }),
+    ...(found && !isConflict && { value: toJson(change.value ?? null), version, ownedBy }),
+    ...(siblings && siblingFields(change, toJson)),
     context,
     revision
   }
-  return { tag: tagOf(context, found ? siblings?.length : 0), body }
+  return { tag: tagOfRead(change), body }
 }

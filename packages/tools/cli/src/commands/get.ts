@@ -1,9 +1,10 @@
-// halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
+// halley get KEY: prints an object's answer. If concurrent writes conflict, it prints all versions (siblings), and fails.
 // halley source KEY: prints the code of an object, if the object allows it.
 
 import {
   aligned,
   askObject,
+  CliError,
   type Command,
   columns,
   durationArgument,
@@ -14,7 +15,6 @@ import {
   type OptionValue,
   pinArgument,
   printable,
-  quoted,
   type Reply,
   showUsage,
   type Terminal,
@@ -23,6 +23,7 @@ import {
 } from '@halley/cli-kit'
 import { parseDuration, type Usage } from '@halley/model'
 import type { ObjectSource } from 'halley'
+import { type InspectedVersion, showResolving } from './resolving.ts'
 
 interface GetCommand extends ObjectOptions {
   readonly payload?: OptionValue
@@ -38,7 +39,7 @@ export function addGet(program: Command, terminal: Terminal): void {
   program
     .command('get')
     .description(
-      'Read an object. This prints the result of its onGet handler, or its state if it has no such handler. With --json, NOT_FOUND has a context too.'
+      'Read an object. This prints the result of its onGet handler, or its state if it has no such handler. If concurrent writes conflict, it prints each version and how to resolve them, and fails. With --json, NOT_FOUND has a context too.'
     )
     .argument('<key>', 'key of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
@@ -67,19 +68,29 @@ export function addGet(program: Command, terminal: Terminal): void {
       const path = withQuery('', { payload: jsonParameter(payload?.value), wait, ownCopy, ownedBy })
       const extraMs = wait === undefined ? undefined : parseDuration(wait)
       const reply = await askObject(options, key, { method: 'GET', path, extraMs, pin })
-      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
-      if (!('siblings' in reply.body)) return terminal.out(showOne(reply))
-      const advice = ownCopy ? [`From ${OWN_COPY}.`] : await mergeAdvice(options, key, reply.context)
-      terminal.out(showSiblings(reply, advice))
+      const isConflict = reply.status === 300
+      if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      else if (isConflict) terminal.out(await showConflict(options, key, reply))
+      else terminal.out(showOne(reply))
+      if (!isConflict) return
+      const message = `concurrent writes conflict, so ${key} has no one value`
+      throw new CliError('CONFLICT', message, { context: reply.context ?? '' })
     })
 }
 
+interface Sibling {
+  readonly value: unknown
+  readonly version: string
+}
+
 function showOne({ body, context }: Reply): string {
+  const others = ((body.siblings ?? []) as Sibling[]).slice(0, -1)
   return [
     printable(JSON.stringify(body.value, null, 2)),
     aligned([
       versionRow(body.revision, [body.version]),
       ['owner', body.ownedBy === undefined ? undefined : printable(String(body.ownedBy))],
+      ...others.map((sibling) => ['sibling', rowOf(sibling).join(' ')] as const),
       ['context', context],
       ['used', showUsage(body.usage as Usage)],
       ['answered by', `${body.coordinator}${body.mayBeStale ? `, from ${OWN_COPY}` : ''}`]
@@ -87,38 +98,22 @@ function showOne({ body, context }: Reply): string {
   ].join('\n')
 }
 
-function showSiblings({ body }: Reply, advice: readonly string[]): string {
-  const siblings = body.siblings as { value: unknown; version: string }[]
-  return [
-    `${siblings.length} concurrent versions, each put without knowledge of the others:`,
-    columns(siblings.map(({ value, version }) => [version, printable(JSON.stringify(value))])),
-    ...advice
-  ].join('\n')
+function rowOf({ value, version }: Sibling): string[] {
+  return [version, printable(JSON.stringify(value))]
 }
 
-/** Advice on how to merge siblings. It depends on whether they have code. */
-async function mergeAdvice(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
-  const { body } = await askObject(options, key, { method: 'GET', path: '/inspect' })
-  const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(
-    ({ kind }) => kind === 'value'
-  )
-  const active = versions.filter(({ codeHash }) => codeHash !== undefined)
-  if (active.length === 0)
-    return [
-      'Combine them into one value, and put it with this context:',
-      `  halley put ${quoted(key)} --value … --context ${context}`
-    ]
-  if (active.length === versions.length)
-    return [
-      'They have code. With crdt fields or an onMerge in it, this makes one version of them:',
-      `  halley deploy ${quoted(key)} FILE`,
-      'So does an update after which their onUpdate leaves the same state in each:',
-      `  halley put ${quoted(key)} --value … --update`
-    ]
-  return [
-    'An object with code has a value beside it. This gives VALUE to its onUpdate, and removes the value beside it:',
-    `  halley set ${quoted(key)} VALUE --update`
+async function showConflict(options: GetCommand, key: string, { body, context }: Reply): Promise<string> {
+  const siblings = body.siblings as Sibling[]
+  const lines = [
+    siblings.length === 1
+      ? 'This version conflicts with one that cannot answer:'
+      : `${siblings.length} concurrent versions conflict, each written without knowledge of the others:`,
+    columns(siblings.map(rowOf))
   ]
+  if (options.ownCopy) return [...lines, `From ${OWN_COPY}.`].join('\n')
+  // The remedy depends on whether they have code.
+  const inspected = await askObject(options, key, { method: 'GET', path: '/inspect' })
+  return [...lines, ...showResolving(key, inspected.body.versions as InspectedVersion[], context)].join('\n')
 }
 
 export function addSource(program: Command, terminal: Terminal): void {

@@ -33,6 +33,7 @@ import {
   type VersionSummary
 } from '@halley/model'
 import type { ConnectionsPage, Inspection } from 'halley'
+import { showResolving } from './resolving.ts'
 
 /** The gateway's answer. */
 export interface Inspected
@@ -43,6 +44,7 @@ export interface Inspected
     readonly role: 'home' | 'fallback' | 'leased'
     readonly versions?: readonly string[]
   }[]
+  readonly context?: string
   /** Added by the command, if clients have joined the instance. */
   readonly room?: ConnectionsPage
   readonly limits: {
@@ -84,7 +86,19 @@ function sizeLimit(codeHash: string | undefined, { stateBytes, valueBytes }: Ins
 
 function show(
   key: string,
-  { versions, replicas, quorum, spent, coordinator, limits, revision, outbox, stuck = [], room }: Inspected
+  {
+    versions,
+    replicas,
+    quorum,
+    spent,
+    coordinator,
+    limits,
+    revision,
+    outbox,
+    stuck = [],
+    room,
+    context
+  }: Inspected
 ): string {
   const isRun = hasRunHandlers(versions[0]?.handlers)
   const blocks = versions.map(
@@ -130,6 +144,7 @@ function show(
     ...(isRun ? [showRun(key)] : []),
     ...stuck.map((one) => showStuck(one, versions)),
     blocks.join('\n\n'),
+    ...showResolving(key, versions, context),
     ...(outbox === undefined ? [] : showOutbox(outbox)),
     ...(room === undefined ? [] : showConnections(room)),
     revision === undefined ? 'replicas' : 'members of its group',

@@ -152,6 +152,7 @@ interface Change {
   readonly value?: unknown
   readonly isProvisional?: true
   readonly siblings?: readonly { readonly value: unknown }[]
+  readonly isConflict?: boolean
   readonly error?: { readonly code: string; readonly message: string }
 }
 
@@ -162,9 +163,12 @@ function show(change: Change, json: boolean): string {
   return `${new Date(at).toISOString()} ${revision}${change.isProvisional ? 'provisional: ' : ''}${printableLine(textOf(change))}`
 }
 
-function textOf({ found, value, siblings, error }: Change): string {
+function textOf({ found, value, siblings, isConflict, error }: Change): string {
+  // A gateway of the previous release does not say whether siblings conflict, so they may.
+  if (siblings !== undefined && isConflict !== false) {
+    const values = siblings.map(({ value }) => JSON.stringify(value)).join(', ')
+    return `conflict: ${values} ("halley inspect" shows how to resolve it)`
+  }
   if (error !== undefined) return `failed: ${error.message} (${error.code})`
-  if (found === false) return 'there is no object'
-  if (siblings === undefined) return JSON.stringify(value)
-  return `${siblings.length} concurrent versions: ${siblings.map(({ value }) => JSON.stringify(value)).join(', ')}`
+  return found === false ? 'there is no object' : JSON.stringify(value)
 }

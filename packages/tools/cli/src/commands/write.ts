@@ -206,12 +206,12 @@ export function showWritten(
 }
 
 /** Notices about results that the user may not expect, each with a safe command to run next. */
-function noticesOf(key: string, { concurrent, code }: Reply['body']): string[] {
+function noticesOf(key: string, { concurrent }: Reply['body']): string[] {
   if (!Array.isArray(concurrent)) return []
-  const there = `There are ${concurrent.length} concurrent versions, each put without knowledge of the others.`
-  return code === undefined
-    ? [`${there} This replaces them by one value:`, `  halley set ${quoted(key)} VALUE`]
-    : [`${there} This shows them, and how to make one of them:`, `  halley get ${quoted(key)}`]
+  return [
+    `There are ${concurrent.length} concurrent versions. This shows them, and how to resolve them if they conflict:`,
+    `  halley get ${quoted(key)}`
+  ]
 }
 
 const TTL_IGNORED = '--ttl has had no effect, because the object has kept its lifetime, or chooses its own.'

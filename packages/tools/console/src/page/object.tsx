@@ -354,8 +354,11 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
       </Form>
       <div aria-live="polite">
         <Problem error={error} />
+        <Problem error={body?.error && new ApiError(body.error)} />
         {body !== undefined &&
-          (body.siblings ?? [body]).map(({ value, version }: Json) => <Value key={version} value={value} />)}
+          (body.error ? body.siblings : [body]).map(({ value, version }: Json) => (
+            <Value key={version} value={value} />
+          ))}
         {body !== undefined && (
           <p class="quiet">
             {handlers.includes('onGet') ? 'The onGet handler ran' : 'The get ran'} on node{' '}
@@ -383,7 +386,7 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
       <p class="quiet">
         These versions were written independently, so none of them replaces the others.{' '}
         {shown.isActive
-          ? 'To combine them, deploy code that has an onMerge handler.'
+          ? 'To resolve a conflict, deploy code that has an onMerge handler. Or, as the object’s creator, send an update that keeps only the last version.'
           : 'Choose one, and edit it if necessary. The result replaces them all.'}
       </p>
       <Comparison found={found} heads={versions.map((_, at) => `Version ${at + 1}`)} />
@@ -404,12 +407,16 @@ function Versions(props: ShownPart & { readonly versions: readonly Version[] }) 
           )
         })}
       </div>
+      {shown.handlers.includes('onUpdate') && may(access, 'write') && (
+        <Button onClick={() => setMerging('')}>Resolve with an update</Button>
+      )}
       {merging !== undefined && (
         <PutDialog
           name={name}
           text={merging}
           context={shown.context}
           isMerge
+          isActive={shown.isActive}
           onClose={() => setMerging(undefined)}
           onDone={reload}
         />

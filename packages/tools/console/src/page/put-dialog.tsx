@@ -68,8 +68,10 @@ export function PutDialog(props: PutDialogProps) {
 }
 
 /** The precondition that prevents a lost update. An object with code takes a value only as an update, and
- * handles concurrent ones itself. */
-function conditionOf({ context, isActive }: PutDialogProps): Record<string, string> {
+ * handles concurrent ones itself. An update with the context resolves its conflict. */
+function conditionOf({ context, isActive, isMerge }: PutDialogProps): Record<string, string> {
+  if (isActive && isMerge && context !== undefined)
+    return { 'halley-update': 'true', 'halley-context': context }
   if (isActive) return { 'halley-update': 'true' }
   return context === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${context}"` }
 }

@@ -211,8 +211,7 @@ export class Session {
   async #get(typed: string): Promise<string> {
     const result = await this.#objects().get(this.#key, payloadIn(typed))
     if (!result.found) throw absent()
-    const { value = null, siblings = [{ value }] } = result
-    return siblings.map((one) => showValue(one.value)).join('\n')
+    return (result.siblings ?? [result]).map(({ value = null }) => showValue(value)).join('\n')
   }
 
   async #put(typed: string): Promise<string> {
