@@ -95,6 +95,28 @@ test('a watch shows the conflict, and then its resolution', async (t) => {
   assert.equal((await next()).value, 'both')
 })
 
+test('a watch shows that its version has come to conflict with one that cannot reply', async (t) => {
+  const { network, west, onBothSides } = await start(t)
+  const codeWith = (members = '') => `export default { n: 0, onUpdate() { this.n++ }, ${members} }`
+  const onUpgrade = `onUpgrade(old) { if (old.n > 0) throw new Error('no'); return old }`
+  await west.put('k', { code: codeWith() })
+  const states: GetResult[] = []
+  const stop = new AbortController()
+  const watching = (async () => {
+    for await (const state of west.watch('k', { signal: stop.signal })) states.push(state)
+  })()
+  await onBothSides((node) =>
+    node === west
+      ? node.deploy('k', { code: codeWith(onUpgrade) })
+      : node.put('k', { value: 1, update: true })
+  )
+  await network.advance('1m')
+  stop.abort()
+  await watching
+  assert.equal(states.at(-1)?.siblings?.length, 1)
+  assert.throws(() => states.at(-1)?.value, { code: 'CONFLICT' })
+})
+
 test('comet.get of a conflict fails', async (t) => {
   const { privateKey, publicKey } = await createOperatorKey()
   const { west } = await withConflict(t, { operatorKeys: [publicKey] })
