@@ -54,8 +54,8 @@ function argumentError(args: readonly Value[]): unknown {
 const NOTHING = encodeValue(null)
 
 /**
- * The failure of a call that has several results, or that waits for a later one. A coordinator of
- * the previous release answers like this, after it has run the method and stored what it changed.
+ * The failure of a call on conflicting versions that its coordinator has let pass, and that may have
+ * changed one: the call waits for a later reply, or the coordinator is of the previous release.
  */
 export function conflictOf(key: Key, { replies, context }: GetResponse): Failure | undefined {
   if (!isConflict(replies)) return undefined
