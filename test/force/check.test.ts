@@ -147,6 +147,22 @@ test('a superseded version must not appear beside the write that superseded it',
   ])
 })
 
+test('a get must not claim one value for siblings of which one was put with a context', () => {
+  const read = ({ withContext, hasValue }: { withContext: boolean; hasValue: boolean }): string[] => {
+    const written = new Written('register-1')
+    const basis = written.get([], { answer: { ok: true, context: 'empty', shown: [] } }).id
+    written.put(['a'])
+    written.put(['b'], withContext ? { basis } : {})
+    written.get([], { answer: { ok: true, shown: [['a'], ['b']].map(version), hasValue } })
+    return written.ends([['a'], ['b']])
+  }
+  assert.deepEqual(read({ withContext: false, hasValue: true }), [])
+  assert.deepEqual(read({ withContext: true, hasValue: false }), [])
+  assert.deepEqual(read({ withContext: true, hasValue: true }), [
+    'conflicts: call 3 is shown one value for v-a v-b'
+  ])
+})
+
 test('a read must not miss an acknowledged write while there are no faults', () => {
   const read = (calm: History['calm']): string[] => {
     const written = new Written('set-1')

@@ -168,7 +168,21 @@ const fresh: Checker = ({ key, calls, history }) => {
   })
 }
 
-const CHECKERS: readonly Checker[] = [genuine, agreed, kept, causal, buried, fresh]
+// Concurrent versions have one value only if all of them were put without a context.
+const conflicts: Checker = ({ key, calls, lastLook, byId }) => {
+  const hasContext = ({ basis }: Call): boolean => {
+    const answer = basis === undefined ? undefined : byId.get(basis)?.answer
+    return answer?.ok === true && answer.context !== undefined
+  }
+  const withContext = new Set(calls.filter(hasContext).map(tagOf))
+  return [...calls, ...lastLook].flatMap(({ id, answer }) => {
+    if (answer?.ok !== true || !('shown' in answer) || !answer.hasValue || answer.shown.length < 2) return []
+    if (!answer.shown.some((one) => withContext.has(tagOf(one)))) return []
+    return violation('conflicts', key, `call ${id} is shown one value for ${versionsOf(answer.shown)}`)
+  })
+}
+
+const CHECKERS: readonly Checker[] = [genuine, agreed, kept, causal, buried, fresh, conflicts]
 
 function storiesOf(history: History): Map<string, Story> {
   const byId = new Map(history.calls.map((call) => [call.id, call]))

@@ -106,12 +106,14 @@ async function answerTo(http: string, { op, key, tags, basis }: Asked, patienceM
   const told = answer.headers.get('halley-context') ?? undefined
   const carried = told === undefined ? {} : { context: told }
   if (op === 'get' && body.error?.code === 'NOT_FOUND') return { ok: true, ...carried, shown: [] }
-  if (body.error !== undefined) return { ok: false, code: body.error.code }
+  // A conflict comes with an error, but also with all versions and their context.
+  if (body.error !== undefined && body.siblings === undefined) return { ok: false, code: body.error.code }
   if (op !== 'get') return { ok: true, ...carried, versions: body.versions ?? [] }
   const shown = body.siblings ?? [{ version: body.version as string, value: body.value as Value }]
   return {
     ok: true,
     ...carried,
+    hasValue: body.value !== undefined,
     shown: shown.map(({ version, value }): Shown => ({ version, tags: value.tags }))
   }
 }

@@ -7,8 +7,13 @@ export interface Shown {
 }
 
 export type Answer =
-  /** The answer of a get: all versions, or none if there is no object. */
-  | { readonly ok: true; readonly context?: string; readonly shown: readonly Shown[] }
+  /** The answer of a get: all versions, or none if there is no object. A conflict has no value. */
+  | {
+      readonly ok: true
+      readonly context?: string
+      readonly shown: readonly Shown[]
+      readonly hasValue?: boolean
+    }
   /** The answer of a put or a delete: the versions that it wrote. */
   | { readonly ok: true; readonly context?: string; readonly versions: readonly string[] }
   | { readonly ok: false; readonly code: string }
