@@ -22,7 +22,8 @@ export const conflicts: Checker = function* ({ only, byCall, operations, stores 
   const puts = new Map(operations.map(({ request }) => [`${request.key} ${tagOf(request)}`, request]))
   const versions = new Map<string, Sibling>()
   for (const { key, record } of stores)
-    for (const version of record.siblings) versions.set(nameOf(key, version.dot), version)
+    for (const version of record.siblings)
+      if (version.kind === 'value') versions.set(nameOf(key, version.dot), version)
 
   for (const event of only('answered', 'shown')) {
     const { response, at } = event
