@@ -133,7 +133,7 @@ function united(diaries: readonly Diary[]): Diary {
   return {
     items: [...new Set(diaries.flatMap(({ items }) => items))].sort(),
     origins: [...new Set(diaries.flatMap(({ origins }) => origins))].sort(),
-    notes: notes.sort((a, b) => (a.id < b.id ? -1 : 1))
+    notes: withSkippedTimers(notes, diaries).sort((a, b) => (a.id < b.id ? -1 : 1))
   }
 }
 
@@ -143,12 +143,27 @@ function lifetimeOf(diary: Diary): number {
 
 /** Whether a side has run the timer, and knows each request of the sides where it has yet to run. */
 function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
-  const requestsOfWaiting = diaries
-    .filter(({ notes }) => notes.some((note) => note.id === id && isInForce(note)))
-    .flatMap(({ notes }) => notes)
-  return diaries
-    .filter(({ notes }) => notes.some((note) => note.id === id && note.hasRun))
-    .some(({ notes }) => requestsOfWaiting.every((request) => notes.some((note) => note.id === request.id)))
+  const waiting = diaries.filter(({ notes }) => notes.some((note) => note.id === id && isInForce(note)))
+  return sidesThatRan(id, diaries).some((side) => waiting.every((other) => knowsAllOf(side, other)))
+}
+
+/** If a timer was set again and has then run, its former time still holds for the requests that it has missed. */
+function withSkippedTimers(notes: Note[], diaries: readonly Diary[]): Note[] {
+  const latest = notes.filter(({ part, isReplaced }) => part === 'soon' && !isReplaced)
+  if (!latest.every(({ hasRun }) => hasRun)) return notes
+  const ran = latest.flatMap(({ id }) => sidesThatRan(id, diaries))
+  const skipped = diaries
+    .filter((other) => !ran.some((side) => knowsAllOf(side, other)))
+    .flatMap((other) => other.notes.filter((note) => note.part === 'soon' && isInForce(note)))
+  return notes.map((note) => skipped.find(({ id }) => id === note.id) ?? note)
+}
+
+function sidesThatRan(id: string, diaries: readonly Diary[]): Diary[] {
+  return diaries.filter(({ notes }) => notes.some((note) => note.id === id && note.hasRun))
+}
+
+function knowsAllOf(side: Diary, other: Diary): boolean {
+  return other.notes.every(({ id }) => side.notes.some((note) => note.id === id))
 }
 
 function idOf(seed: string): string {

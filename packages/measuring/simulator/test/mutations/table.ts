@@ -902,15 +902,15 @@ export const MERGES: readonly Mutation[] = [
     what: 'ends a concurrent write with the shorter lifetime',
     caughtBy: 'diaries-across-a-partition.txt',
     file: 'dht/model/src/record/reconcile.ts',
-    find: '(haveOneState ? [] : writers)',
-    replace: '[]'
+    find: '? [] : writers',
+    replace: '? [] : []'
   },
   {
     what: 'does not run a timer again for a write that it has missed',
     caughtBy: 'diaries-across-a-partition.txt',
     file: 'dht/model/src/record/reconcile.ts',
-    find: 'return hasRun && ',
-    replace: 'return false && '
+    find: 'waiting.every !== undefined',
+    replace: 'true'
   }
 ]
 
