@@ -895,8 +895,8 @@ export const MERGES: readonly Mutation[] = [
     what: 'takes the earliest plain value for the value',
     caughtBy: 'conflicts-across-a-partition.txt',
     file: 'dht/model/src/record/siblings.ts',
-    find: 'a.writtenAt - b.writtenAt',
-    replace: 'b.writtenAt - a.writtenAt'
+    find: 'timeOf(a) - timeOf(b)',
+    replace: 'timeOf(b) - timeOf(a)'
   },
   {
     what: 'ends a concurrent write with the shorter lifetime',
