@@ -34,7 +34,6 @@ import {
   TokenBucket,
   type Value
 } from '@halley/model'
-import { conflictAt } from '@halley/model/conflict'
 import type { CallOptions, CallResult, Classes } from '../classes/api.ts'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import { type ClassParts, clientOf } from '../classes/parts.ts'
@@ -179,6 +178,7 @@ export class Calls {
     for await (const change of this.#changes(name, id, await payload, undecoded)) {
       this.reads.charge(change, `${name}/${id}/${method}`, options.address)
       const { revision } = change
+      const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
         // The error of a read from another instance never ends the watch: it may have any code, and can go away when that instance changes.
@@ -188,10 +188,7 @@ export class Calls {
         const isKnown = lastError && withdrawsValue(lastError) && isSameError(lastError, error)
         lastError = error
         if (!isKnown) yield { ...lastResult, error }
-        continue
-      }
-      const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
-      if (lastError || !lastBytes || Buffer.compare(lastBytes, bytes) !== 0) {
+      } else if (lastError || !lastBytes || Buffer.compare(lastBytes, bytes) !== 0) {
         const value = decoderOf(options)(bytes, 'the reply')
         lastResult = { value }
         lastBytes = bytes
@@ -247,8 +244,7 @@ export class Calls {
       authorize?.()
       for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
         authorize?.()
-        // A method has no siblings to show, so its watcher gets the error until they are resolved.
-        yield change.isConflict ? { error: conflictError(change.context), ...change } : change
+        yield change
       }
     } finally {
       unfollow()
@@ -276,11 +272,6 @@ export class Calls {
     const bucket = this.#creations.getOrInsertComputed(source, () => new TokenBucket(CREATIONS, now))
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
   }
-}
-
-function conflictError(context: string): HalleyError {
-  const { code, message, details } = conflictAt(context)
-  return new HalleyError(code, message, details)
 }
 
 function payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
