@@ -69,7 +69,7 @@ type Advice = readonly [cause: string, remedy: string]
 const RETRIED = 'The node tries again within five minutes'
 
 const MERGE_OR_CHOOSE =
-  'Deploy code with an onMerge. For a single object, its creator can also send an update with the context of a get, which keeps only the last sibling'
+  'Deploy code with an onMerge. For a single object without an owner, its creator can also send an update with the context of a get, which keeps only the last sibling'
 
 const NO_QUORUM: Advice = [
   'too few of its replicas answer, or accept the write',

@@ -1,5 +1,5 @@
 // Notes in each new version which request has made its state, so that equal results of different requests do not
-// count as one (model/src/record/reconcile.ts). Creations, deploys and ticks need no note: run twice, they are one change.
+// count as one (model/src/record/reconcile.ts). Creations and deploys need no note: run twice, they are one change.
 import {
   areSameBytes,
   type Content,

@@ -1,6 +1,7 @@
 // Versions that nothing merges: when they conflict, what requests do meanwhile, and what resolves them.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { createOperatorKey } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import type { TestNode } from '../src/index.ts'
 import { twoSides } from './two-sides.ts'
@@ -20,19 +21,28 @@ const add = (node: TestNode, value: number | object, options = {}) =>
   node.put('k', { value: typeof value === 'number' ? { add: value } : value, update: true, ...options })
 
 /** The left side writes a second before the right one. */
-async function crossed(code: string | undefined, write: (node: TestNode, at: number) => Promise<unknown>, options = {}) {
+async function crossed(
+  code: string | undefined,
+  write: (node: TestNode, at: number) => Promise<unknown>,
+  pause = '1s',
+  options = {}
+) {
   const sides = await twoSides(code, options)
   await sides.split()
   await write(sides.left, 1)
-  await sides.network.advance('1s')
+  await sides.network.advance(pause)
   await write(sides.right, 2)
+  await sides.network.advance(pause)
   await sides.heal()
   return sides
 }
 
 async function assertConflict({ right }: { right: TestNode }, values: unknown[]) {
   const result = await right.get('k')
-  assert.deepEqual(result.siblings?.map(({ value }) => value), values)
+  assert.deepEqual(
+    result.siblings?.map(({ value }) => value),
+    values
+  )
   assert.throws(() => result.value, CONFLICT)
   return result.context
 }
@@ -52,7 +62,9 @@ describe('equal results', () => {
   })
 
   test('of one request that both sides have run count as one', async () => {
-    await using sides = await crossed(counter(), (node) => add(node, 1, { idempotencyKey: 'the-same-request' }))
+    await using sides = await crossed(counter(), (node) =>
+      add(node, 1, { idempotencyKey: 'the-same-request' })
+    )
     assert.equal((await sides.right.get('k')).value, 1)
   })
 
@@ -70,6 +82,12 @@ describe('equal results', () => {
     await sides.network.advance('2h')
     await sides.heal()
     assert.equal((await sides.right.get('k')).value, 100)
+  })
+
+  test('of different ticks conflict', async () => {
+    const code = `export default { n: 0, onUpdate() { comet.setTimer('own', { after: '5s' }) }, onTimer() { this.n++ } }`
+    await using sides = await crossed(code, (node) => add(node, 0), '10s')
+    await assertConflict(sides, [{ n: 1 }, { n: 1 }])
   })
 
   test('still conflict after an export and an import', async () => {
@@ -143,11 +161,33 @@ describe('during a conflict', () => {
     assert.equal((await sides.right.get('k')).value, 13)
   })
 
-  test("a stranger's update with the context discards nothing", async () => {
-    await using sides = await crossed(counter(), add)
-    const context = await assertConflict(sides, [1, 2])
-    await add(sides.right, 10, { context })
+  test("on an open network, only the creator's update resolves it", async () => {
+    await using sides = await crossed(counter(), add, '1s', { open: true })
+    await add(sides.right, 10, { context: await assertConflict(sides, [1, 2]) })
+    await add(sides.left, 10, { context: await assertConflict(sides, [1, 12]) })
+    assert.equal((await sides.left.get('k')).value, 22)
+  })
+
+  test("with an owner, another's update with the context discards nothing", async () => {
+    await using sides = await twoSides(undefined)
+    await sides.left.put('k', { code: counter(), ownerKey: createOperatorKey().privateKey })
+    await sides.split()
+    await add(sides.left, 1)
+    await sides.network.advance('1s')
+    await add(sides.right, 2)
+    await sides.heal()
+    await add(sides.left, 10, { context: await assertConflict(sides, [1, 2]) })
     await assertConflict(sides, [1, 12])
+  })
+
+  test('an update with the context discards no version with other code', async () => {
+    const deploy = (node: TestNode, at: number) => node.deploy('k', { code: counter(`side: ${at}`) })
+    await using sides = await crossed(counter(), deploy, '1s', {
+      secrets: ['a secret of both sides, long enough']
+    })
+    const context = await assertConflict(sides, [0, 0])
+    await add(sides.left, 1, { context })
+    await assertConflict(sides, [0, 1])
   })
 
   test('a method may only write, until a deploy brings an onMerge', async () => {
@@ -175,17 +215,22 @@ describe('during a conflict', () => {
       await assert.rejects(async () => call(), CONFLICT)
     assert.equal((await sides.right.inspect('list/a')).stuck?.[0]?.code, 'NO_MERGE')
 
-    const union = 'onMerge(all: any[]) { this.items = [...new Set<number>(all.flatMap(({ state }) => state.items))] }'
+    const union =
+      'onMerge(all: any[]) { this.items = [...new Set<number>(all.flatMap(({ state }) => state.items))] }'
     await sides.left.classes.deploy('list', { code: await classCode(source(union)) })
     assert.deepEqual(await left.all(), [0, 1, 2, 3])
   })
 })
 
 describe('a write whose upgrade has failed', () => {
-  const [strict, lenient] = ['if (n === 2) throw new Error("even")', ''].map((check) => counter(`onUpgrade({ n }) { ${check} }`))
+  const [strict, lenient] = ['if (n === 2) throw new Error("even")', ''].map((check) =>
+    counter(`onUpgrade({ n }) { ${check} }`)
+  )
 
   test('is a conflict until a deploy upgrades it', async () => {
-    await using sides = await crossed(counter(), (node, at) => (at === 1 ? node.deploy('k', { code: strict }) : add(node, 2)))
+    await using sides = await crossed(counter(), (node, at) =>
+      at === 1 ? node.deploy('k', { code: strict }) : add(node, 2)
+    )
     await assertConflict(sides, [0])
     await assert.rejects(add(sides.right, { add: 1, answers: true }), CONFLICT)
     await sides.left.deploy('k', { code: lenient })

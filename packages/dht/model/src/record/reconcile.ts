@@ -157,7 +157,7 @@ function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean 
   if (waiting === undefined || waiting.every !== undefined) return false
   if (timerHistoryOf(history, name).advanced === undefined) return false
   // If the timer was not due yet, another tick has postponed it.
-  if (timerNamed(version, name) !== undefined && waiting.due > version.writtenAt) return false
+  if (timersOf(version).some((one) => one.name === name) && waiting.due > version.writtenAt) return false
   return !hasStateOf(version, other) && writesOf(other).some((write) => !hasDot(history.ancestors, write))
 }
 

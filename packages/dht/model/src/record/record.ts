@@ -98,7 +98,7 @@ export interface Content extends Extensible {
   readonly createdAt?: Millis
   /** A digest of the value and the user that the object's code was put with. It tells a repeated put from another one. */
   readonly initial?: string
-  /** A digest of the requests that have changed the state. Equal states count as one only if it is equal too. */
+  /** A digest of the requests and one-shot timers that have changed the state. Equal states count as one only if it is equal too. */
   readonly requests?: string
   /** A plain value that was written without a context or a condition. Among those, the latest is the value. */
   readonly isBlind?: true

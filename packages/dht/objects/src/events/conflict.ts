@@ -13,7 +13,7 @@ import {
 } from '@halley/model'
 import { isCreator } from '../creator.ts'
 import { dotsOf, storedAs } from '../edits.ts'
-import { needsAdoption } from '../owners.ts'
+import { hasOwner, needsAdoption } from '../owners.ts'
 import { decidingVersions } from '../rivals.ts'
 import { type EventFacts, propertiesOf } from '../step.ts'
 import { deploys } from '../turn-request.ts'
@@ -50,19 +50,21 @@ export function isInConflict(facts: EventFacts): boolean {
   return decidingVersions(facts).filter(({ code }) => code !== undefined).length > 1 || lacksWrite(facts)
 }
 
-/** The facts with one version in place of the conflicting ones, if the update has seen them all and comes from their creator. */
+/** The facts with one version in place of the conflicting ones, if they have the same code, and the update has seen them. */
 export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
   const { context, update } = facts.request
   if (context === undefined || !update || facts.live.length < 2) return facts
   const versions = decidingVersions(facts).filter(({ code }) => code !== undefined)
+  const host = versions.at(-1) as Sibling
   const mayDiscard = (version: Sibling): boolean =>
-    isCreator(facts, version, facts.live) && storedAs(facts, version).some((one) => hasSeen(context, one))
+    version.code?.hash === host.code?.hash &&
+    storedAs(facts, version).some((one) => hasSeen(context, one)) &&
+    // No handler is asked, so a stranger must not choose between the writes of others.
+    (!(facts.options.isOpenNetwork || hasOwner(version)) || isCreator(facts, version, facts.live))
   if (versions.length < 2 || !versions.every(mayDiscard)) return facts
 
-  const host = versions.at(-1) as Sibling
-  const members = versions.filter(({ code }) => code?.hash === host.code?.hash)
-  const { tracked } = mergedStateParts(members, (merged, types) => withUndeclaredOf(host, merged, types))
-  const resolved = combine({ host, members }, tracked?.state ?? host.state)
+  const { tracked } = mergedStateParts(versions, (merged, types) => withUndeclaredOf(host, merged, types))
+  const resolved = combine({ host, members: versions }, tracked?.state ?? host.state)
   const dots = versions.flatMap((version) => dotsOf(facts, version))
   const live = [...facts.live.filter((version) => !versions.includes(version)), resolved]
   return { ...facts, live, made: new Map(facts.made).set(resolved, dots) }

@@ -14,10 +14,12 @@
 import {
   areSameBytes,
   type Content,
+  digestOfRequests,
   dueAtReplica,
   type Edit,
   encodeValue,
   type Failure,
+  isOrdered,
   NOT_THE_HANDLERS_FAULT,
   nextAtReplica,
   retryName,
@@ -143,7 +145,11 @@ function contentAfter(
   const tooManyTimers = timersFull(schedule.timers)
   if (tooManyTimers !== undefined)
     return { content: afterFailedTick(version, tick, tooManyTimers, now), violation: tooManyTimers }
-  const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
+  // Repeating timers are left out, because one side may make up for several of the other's ticks in one.
+  const isOneShot = version.timers?.some(({ name, every }) => name === tick.name && every === undefined)
+  const noted = isOneShot &&
+    !isOrdered(facts.key) && { requests: digestOfRequests([version.requests, `${tick.due} ${tick.name}`]) }
+  const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now, ...noted } : {}
   return { content: { ...contentWithoutTimers(version, tick), ...schedule, ...state } }
 }
 

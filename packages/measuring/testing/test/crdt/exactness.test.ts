@@ -95,9 +95,20 @@ describe('if both sides have written, and one has deployed', () => {
 })
 
 describe('a restore', () => {
-  const [FILL, EMPTY] = ["this.tags.add(1); this.items.set('a', 3); this.title = 'x'", 'this.tags.clear(); this.items.clear(); this.tags.add(9)']
-  const [MORE, TITLE] = ["this.tags.add(2); this.items.set('a', (this.items.get('a') ?? 0) + 10)", "this.title = 'y'"]
-  const code = objectWith("tags: crdt.set(), items: crdt.map(crdt.counter()), title: ''", [FILL, EMPTY, MORE, TITLE])
+  const [FILL, EMPTY] = [
+    "this.tags.add(1); this.items.set('a', 3); this.title = 'x'",
+    'this.tags.clear(); this.items.clear(); this.tags.add(9)'
+  ]
+  const [MORE, TITLE] = [
+    "this.tags.add(2); this.items.set('a', (this.items.get('a') ?? 0) + 10)",
+    "this.title = 'y'"
+  ]
+  const code = objectWith("tags: crdt.set(), items: crdt.map(crdt.counter()), title: ''", [
+    FILL,
+    EMPTY,
+    MORE,
+    TITLE
+  ])
 
   async function restored(onRight: (node: TestNode, restore: () => Promise<unknown>) => Promise<unknown>) {
     await using sides = await twoSides(code)
@@ -111,7 +122,11 @@ describe('a restore', () => {
     return await sides.answers()
   }
 
-  const state = (a: number, ...tags: number[]) => ({ tags: new Set(tags), items: new Map([['a', a]]), title: 'x' })
+  const state = (a: number, ...tags: number[]) => ({
+    tags: new Set(tags),
+    items: new Map([['a', a]]),
+    title: 'x'
+  })
 
   test('undoes earlier writes and removals, and keeps concurrent ones', async () =>
     assert.deepEqual(await restored((node) => act(node, MORE)), [state(13, 1, 2)]))
