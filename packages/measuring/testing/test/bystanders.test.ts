@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
+import { LATEST } from './two-sides.ts'
 
 const ticking = (onTimer: string, more = '', answer = 'this.text'): string => `export default {
   text: 'old', ticks: 0,
@@ -93,7 +94,7 @@ test('ticks and their upgrades bring no deleted instance back, and do not make a
   const [here, , there] = network.nodes as [TestNode, TestNode, TestNode]
   const code = (version: number) =>
     classCode(`export default class Note {
-    static ordered = false
+    ${LATEST}
     text = ''
     write(text) { this.text = text; comet.setTimer('look', { every: '10s' }) }
     read() { return this.text + ${version} }

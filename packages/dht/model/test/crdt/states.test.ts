@@ -135,14 +135,15 @@ test('code without the types cannot hand its successor a forged history', () => 
   assert.deepEqual(merged(type, one!, other!), { count: 1 })
 })
 
-test('an upgrade keeps the history of the fields that keep their type, also under another name', () => {
+test('an upgrade keeps the history of the fields that keep their type, also under a declared new name', () => {
   const before = record({ gone: COUNTER, a: COUNTER, b: COUNTER, kept: COUNTER, tags: SET, best: COUNTER })
   const best: Declaration = { type: 'max', initial: 0 }
   const after = record({
     top: best,
-    stats: record({ x: COUNTER, y: COUNTER }),
+    x: { ...COUNTER, formerNames: ['b'] },
+    y: COUNTER,
     kept: COUNTER,
-    labels: SET,
+    labels: { ...SET, formerNames: ['tags'] },
     best
   })
   const first = written(before, created(before, START), 1, (state) =>
@@ -151,16 +152,17 @@ test('an upgrade keeps the history of the fields that keep their type, also unde
   const side = (database: number, count: number, tag: number) => {
     const counts = { a: count, b: 10 * count, kept: count, best: count }
     const version = written(before, first, database, (state) => Object.assign(state, counts).tags.delete(tag))
-    const stats = { x: 10 * count, y: count }
     return upgraded(after, version, {
       top: count,
-      stats,
+      x: 10 * count,
+      y: count,
       kept: count,
       labels: new Set([3 - tag]),
       best: count
     })
   }
-  const expected = { top: 2, stats: { x: 30, y: 3 }, kept: 3, labels: new Set(), best: 2 }
+  // `y` has the type and the value of `a`, but not its history.
+  const expected = { top: 2, x: 30, y: 2, kept: 3, labels: new Set(), best: 2 }
   assert.deepEqual(merged(after, side(1, 1, 1), side(2, 2, 2)), expected)
 })
 
