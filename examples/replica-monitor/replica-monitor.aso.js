@@ -2,7 +2,7 @@
 const ASKED = 8 // nodes: the homes, and the first ones that replace a home when it is down
 
 export default {
-  value: crdt.latest(null),
+  value: null,
   everyMs: 600_000,
   replicas: {}, // node → when it was first and last seen with a copy, and the number of reads there by each reader
   onPut() {

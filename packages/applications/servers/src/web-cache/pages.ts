@@ -7,7 +7,7 @@
 //   changes   short hashes of the pages that clients have lately changed, with a POST for example. Each proxy drops those from its memory
 import { hash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { HalleyError, HalleyNode } from 'halley-dht'
+import type { GetResult, HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { LRUCache } from 'lru-cache'
 import { retried, update } from '../common/front-end.ts'
@@ -188,9 +188,9 @@ export class Pages {
 
   async #watchPurges(): Promise<void> {
     const states = this.#node.watch<Purges>(`web-cache/purges/${this.#site}`, { signal: this.#stopping })
-    for await (const { value, error } of states) {
-      if (error !== undefined) continue
-      this.#purges = value ?? this.#purges
+    for await (const state of states) {
+      if (state.error !== undefined) continue
+      this.#purges = listOf(state) ?? this.#purges
       this.#hasPurges.resolve()
     }
   }
@@ -198,7 +198,8 @@ export class Pages {
   async #watchChanges(): Promise<void> {
     let seen = 0
     const states = this.#node.watch<Changes>(`web-cache/changes/${this.#site}`, { signal: this.#stopping })
-    for await (const { value } of states) {
+    for await (const state of states) {
+      const value = listOf(state)
       if (value === undefined || value.count === seen) continue
       const { count, recent } = value
       // If the list no longer has all changes since the last state, any page may have changed.
@@ -301,4 +302,9 @@ function bytesOf({ body, policy, variant }: Copy): number {
 
 function shortHash(path: string): string {
   return hash('sha256', path, 'base64url').slice(0, 12)
+}
+
+/** Releases with different code may have created a list on both sides of a partition. Updates go to its last sibling. */
+function listOf<List>(state: GetResult<List>): List | undefined {
+  return (state.siblings?.at(-1) ?? state).value
 }

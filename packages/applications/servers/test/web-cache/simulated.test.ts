@@ -1,6 +1,7 @@
 // Tests the pages that proxies share, in a simulated network.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { Copy } from '../../src/web-cache/copy.ts'
 import { Pages } from '../../src/web-cache/pages.ts'
@@ -42,6 +43,25 @@ test('one proxy fetches, the others get the page, and a purge on one side of a s
   network.heal()
   await network.advance('2m')
   for (const pages of all) assert.equal(await pages.find('/', []), undefined)
+})
+
+test('purges and changes still count if two releases have created their lists apart', async (t) => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1 })
+  const [here, there] = (await proxiesOf(t, network)) as [Pages, Pages]
+  network.partition([network.nodes[0]!])
+  await network.advance('20s')
+  for (const list of ['purges', 'changes']) {
+    const code = await readObject(new URL(`../../src/web-cache/${list}.aso.ts`, import.meta.url))
+    for (const node of network.nodes)
+      await node.put(`web-cache/${list}/www`, { code: `${code}// ${node.id}` })
+  }
+  network.heal()
+  await network.advance('2m')
+  for (const path of ['/purged', '/changed']) await there.keep(path, copyOf('a', { bytes: 2 }), there.now)
+  await network.nodes[0]!.put('web-cache/purges/www', { value: { path: '/purged' }, update: true })
+  here.changed('/changed')
+  await network.advance('5s')
+  for (const path of ['/purged', '/changed']) assert.equal(there.remembered(path, []), undefined, path)
 })
 
 test('a change removes all variants of its page at all proxies, and no other page', async (t) => {
