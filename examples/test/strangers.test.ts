@@ -28,8 +28,8 @@ async function splitAfter(t: TestContext, object: PutOptions, options: TestNetwo
   const answersTo = async (payload: string) => {
     network.heal()
     await advance('2m')
-    const { value, siblings = [{ value }] } = await nodes[0]!.get('k', { payload })
-    return siblings.map(({ value }) => value).sort()
+    const result = await nodes[0]!.get('k', { payload })
+    return (result.siblings ?? [result]).map(({ value }) => value).sort()
   }
   return { maker: nodes[0]!, stranger, answersTo }
 }

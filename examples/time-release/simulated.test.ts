@@ -56,6 +56,20 @@ test('the value is deleted in time even if a node is down', async () => {
   for (const node of nodes) assert.equal((await node.get('bid')).found, false)
 })
 
+test('of two bids that the sides of a partition have put under one key, an auditor sees both', async () => {
+  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1 })
+  const { nodes, advance } = network
+  network.partition([nodes[0]!])
+  await advance('20s')
+  for (const [value, node] of nodes.entries())
+    await node.put('bid', { code, value: { value, until: network.time + HOUR } })
+  network.heal()
+  await advance('2m')
+  const result = await nodes[0]!.get<{ value: number }>('bid')
+  assert.throws(() => result.value, { code: 'CONFLICT' })
+  assert.deepEqual(result.siblings?.map(({ value }) => value.value).sort(), [0, 1])
+})
+
 test('a value whose time is over is refused', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   for (const times of [{}, { from: 2, until: 1 }, { until: 1 }])

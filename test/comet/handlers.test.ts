@@ -127,7 +127,8 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
         (name) => `name: '${name}', onUpdate (incoming) { return ${name === 'one' ? one : two} }`
       )
       const code = await codeOf(here.put(key, { value: { name: 'new' }, update: true }))
-      const { value, siblings: all = [{ value }] } = await here.get(key)
+      const result = await here.get(key)
+      const all = result.siblings ?? [result]
       return [code, all.map((each) => (each.value as { name: string }).name).sort()]
     }
     assert.deepEqual(await verdicts('incoming', 'this'), ['ok', ['new', 'two']])

@@ -17,22 +17,22 @@ describe('onMerge answers', () => {
     await other.put('k', { value: { s: 'b' }, update: true })
     split.heal()
     await split.advance('2m')
-    const { value, siblings } = await other.get('k')
-    return siblings === undefined ? value : siblings.map((each) => each.value)
+    const result = await other.get('k')
+    return result.siblings?.map(({ value }) => value) ?? result.value
   }
 
-  const APART = [{ s: 'b' }, { s: 'a' }]
+  const APART = [{ s: 'a' }, { s: 'b' }]
 
-  it('nothing or this: the last version by name, as it is now; or an object: the merged state', async () => {
-    assert.deepEqual(await merged(''), { s: 'a' })
-    assert.deepEqual(await merged('this.of = siblings.length; return this'), { s: 'a', of: 2 })
+  it('nothing or this: the latest write, as it is now; or an object: the merged state', async () => {
+    assert.deepEqual(await merged(''), { s: 'b' })
+    assert.deepEqual(await merged('this.of = siblings.length; return this'), { s: 'b', of: 2 })
     assert.deepEqual(await merged('return { both: siblings.map(({ state }) => state.s) }'), {
-      both: ['b', 'a']
+      both: ['a', 'b']
     })
-    assert.deepEqual(await merged('return Promise.resolve(siblings[0].state)'), { s: 'b' })
+    assert.deepEqual(await merged('return Promise.resolve(siblings[0].state)'), { s: 'a' })
   })
 
-  it('the version that was written last is identified by writtenAt, not by its position', async () => {
+  it('the version that was written last has the highest writtenAt', async () => {
     assert.deepEqual(
       await merged('return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state'),
       { s: 'b' }

@@ -123,24 +123,23 @@ describe('Halley: onMerge(siblings), which Comet lacks', () => {
     assert.equal((await asked.inspect('k')).versions.length, 1)
   })
 
-  it('is given states, names and times, in the order of the names, and `this` is the last of them', async () => {
+  it('is given states, names and times, the latest write last, and `this` is that one', async () => {
     await using network = await parted(
       `items: [], onUpdate ({ add }) { this.items.push(add) },
-       onMerge (siblings) { return { items: [], saw: siblings.map((each) => [Object.keys(each).join(), each.state.items]), mine: this.items, names: siblings.map(({ version }) => version) } }`
+       onMerge (siblings) { return { items: [], saw: siblings.map((each) => [Object.keys(each).join(), each.state.items]), mine: this.items, times: siblings.map(({ writtenAt }) => writtenAt) } }`
     )
     await network.advance('3m')
-    const { saw, mine, names } = (await (network.nodes[0] as TestNode).get('k')).value as {
+    const { saw, mine, times } = (await (network.nodes[0] as TestNode).get('k')).value as {
       saw: [string, string[]][]
       mine: string[]
-      names: string[]
+      times: [number, number]
     }
     assert.deepEqual(
       saw.map(([keys]) => keys),
       ['state,version,writtenAt', 'state,version,writtenAt']
     )
     assert.deepEqual(saw.at(-1)?.[1], mine)
-    const counters = names.map((name) => Number(name.split(':')[1]))
-    assert.ok((counters[0] as number) <= (counters[1] as number))
+    assert.ok(times[0] < times[1], times.join())
   })
 
   it('that fails leaves the versions apart, says so in the log, and is not tried again for nothing', async () => {
