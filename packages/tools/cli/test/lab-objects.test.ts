@@ -76,10 +76,7 @@ test('in a running network, the lab reads every sibling of an object in conflict
   const { context } = await node.put('rows', { value: ['shared'] })
   for (const own of ['east', 'west']) await node.put('rows', { value: ['shared', own], context })
   const terminal = { out: assert.fail, err: assert.fail, colour: false }
-  const reading = await runningNetwork({ node: [gateway.url], timeout: 60_000 }, terminal).get(
-    'rows',
-    undefined
-  )
+  const reading = await runningNetwork({ node: [gateway.url] }, terminal).get('rows', undefined)
   assert.ok('answers' in reading, JSON.stringify(reading))
   assert.deepEqual(reading.answers.map(String).sort(), ['shared,east', 'shared,west'])
 })
