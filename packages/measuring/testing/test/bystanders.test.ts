@@ -57,8 +57,9 @@ for (const [what, options] of Object.entries({
     await Promise.all(cases.map(({ key, tick }) => author.put(key, { code: ticking(tick) })))
     await apart(network, () => Promise.all(cases.map(({ key, tick, change }) => change(key, tick))))
     for (const { key, answer } of cases) {
-      assert.equal(await answerOf(network.nodes[2]!, key), answer, key)
-      // Without an onMerge, the state that ticks have changed stays as a sibling.
+      // Without an onMerge, the state that ticks have changed conflicts with the update.
+      const { siblings } = await network.nodes[2]!.get(key)
+      assert.equal(siblings?.at(-1)?.value ?? (await answerOf(network.nodes[2]!, key)), answer, key)
       for (const { versions } of network.replicas(key))
         assert.equal(versions.length, key === 'counting new' ? 2 : 1, key)
     }
