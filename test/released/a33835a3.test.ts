@@ -67,9 +67,8 @@ describe('the networks of a33835a3', { concurrency: true }, () => {
 
 async function checkReunion({ ask, client, expected }: Stored<Open>): Promise<void> {
   const versionsOf = async (key: string) => {
-    const { found, value, siblings = [] } = await client.get<{ says: string; ticks: number }>(key)
-    if (!found) return []
-    return siblings.length > 0 ? siblings.map((one) => one.value) : [value]
+    const read = await client.get<{ says: string; ticks: number }>(key)
+    return read.found ? (read.siblings ?? [read]).map(({ value }) => value) : []
   }
   for (const [key, says] of Object.entries(expected.apart))
     await eventually(async () => {

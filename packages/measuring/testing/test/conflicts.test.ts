@@ -92,7 +92,7 @@ describe('equal results', () => {
 
   test('still conflict after an export and an import', async () => {
     await using sides = await crossed(counter(), (node) => add(node, 1))
-    const [{ versions }] = (await sides.left.exportOne('k')).objects
+    const { versions } = (await sides.left.exportOne('k')).objects[0]!
     await sides.left.import('k', versions)
     await assertConflict(sides, [1, 1])
   })
@@ -202,7 +202,9 @@ describe('during a conflict', () => {
       ${more}
     }`
     await using sides = await twoSides(undefined)
-    const [left, right] = [sides.left, sides.right].map((node) => node.object('list', 'a'))
+    type List = Record<'add' | 'take' | 'find' | 'need' | 'all', (item?: number) => Promise<unknown>>
+    const listAt = (node: TestNode) => node.object('list', 'a') as unknown as List
+    const [left, right] = [listAt(sides.left), listAt(sides.right)]
     await sides.left.classes.deploy('list', { code: await classCode(source()) })
     await left.add(0)
     await sides.network.advance('10s')
@@ -223,9 +225,8 @@ describe('during a conflict', () => {
 })
 
 describe('a write whose upgrade has failed', () => {
-  const [strict, lenient] = ['if (n === 2) throw new Error("even")', ''].map((check) =>
-    counter(`onUpgrade({ n }) { ${check} }`)
-  )
+  const strict = counter('onUpgrade({ n }) { if (n === 2) throw new Error("even") }')
+  const lenient = counter('onUpgrade() {}')
 
   test('is a conflict until a deploy upgrades it', async () => {
     await using sides = await crossed(counter(), (node, at) =>

@@ -59,9 +59,9 @@ test('more siblings than a record holds: put with the context of a get', async (
   await network.advance('1m')
   // A record takes the remaining versions only after the first round has made room.
   for (const _ of [1, 2]) {
-    const { value, context, siblings = [{ value }] } = await node.get('k')
-    const items = siblings.flatMap(({ value }) => value as string[])
-    await node.put('k', { value: [...new Set(items)], context })
+    const read = await node.get('k')
+    const items = (read.siblings ?? [read]).flatMap(({ value }) => value as string[])
+    await node.put('k', { value: [...new Set(items)], context: read.context })
     await network.advance('5m')
   }
   const { value, siblings } = await node.get('k')

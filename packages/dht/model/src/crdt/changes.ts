@@ -45,13 +45,14 @@ export function isWritten(value: unknown): value is Written {
 }
 
 /**
- * - `write`: a client or a timer has changed the state.
+ * - `write`: a client or a merge has changed the state.
+ * - `tick`: a timer has. Its undeclared fields keep their ranks, which so name the last request that has assigned them (exactness.ts).
  * - `creation`: the same, for the object's first state. Its undeclared fields count as initial values.
  * - `baseline`: the differences are no operations, but data that the object is given, such as by an upgrade. Both sides of a partition may be given the same
  *   data, so it must not add up, beat an assignment, or keep an entry from being removed.
  * - `restore`: everything is removed and written again. A counter gets its number as a baseline, so that two restores do not add up.
  */
-export type ChangeKind = 'write' | 'creation' | 'baseline' | 'restore'
+export type ChangeKind = 'write' | 'tick' | 'creation' | 'baseline' | 'restore'
 
 /** Changes the tree so that it has the state, which fits its declaration. Returns whether there was anything to record. */
 export function recordChanges(
@@ -156,14 +157,19 @@ class Recorder {
     if (declaration.type === 'counter')
       return this.#count(node, declaration.initial, value as number, isWritten, place)
     if (!isContainer(declaration)) {
-      const isInitial = this.#kind === 'creation' && parent === this.#root && !isField
-      return this.#assign(node, declaration, value, isWritten, isInitial ? 0 : this.#write.at, place)
+      const rank = parent === this.#root && !isField ? this.#rankOfUndeclared(node) : this.#write.at
+      return this.#assign(node, declaration, value, isWritten, rank, place)
     }
     const hasWrittenInside = container.type !== 'set' && this.entries(node, declaration, value, place)
     if (isField || !(isWritten || (hasWrittenInside && this.#kind !== 'baseline'))) return hasWrittenInside
     node.marks = marksOf(place.writes, 0, undefined)
     this.#repeatFields(node, declaration)
     return true
+  }
+
+  #rankOfUndeclared({ marks }: TreeNode): Millis {
+    if (this.#kind === 'tick') return marks[0]?.rank || 1
+    return this.#kind === 'creation' ? 0 : this.#write.at
   }
 
   #count(node: TreeNode, initial: number, value: number, isWritten: boolean, place: Place): boolean {

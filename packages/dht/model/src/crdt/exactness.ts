@@ -1,6 +1,6 @@
 // Whether the types of two trees (tree.ts) can merge them without losing a write. They cannot in two cases:
 //
-//   - Both sides have changed the undeclared fields, which are one value.
+//   - Both sides have changed the undeclared fields, which are one value, other than by ticks with equal results.
 //   - Their upgrades have had different effects. An upgrade's data is no operation, so nothing says how to combine it.
 //
 // The write of an upgrade is named after its effect, so equal effects have equal actors.
@@ -15,18 +15,25 @@ const UPGRADE_PREFIX = 'ffffffff'
 export function mergeExactly(a: Tree, b: Tree): boolean {
   if (hasOwnUpgrade(a, b) || hasOwnUpgrade(b, a)) return false
   const [seenByA, seenByB] = [a.writers.seen(b.writers), b.writers.seen(a.writers)]
-  let [hasAChanged, hasBChanged] = [false, false]
+  let [hasAChanged, hasBChanged, areAlike] = [false, false, true]
   for (const [id, { key }] of new Map([...(a.root.entries ?? []), ...(b.root.entries ?? [])])) {
     if (typeOfEntry(a.declaration, key) !== UNDECLARED) continue
     const [ofA = NO_MARKS, ofB = NO_MARKS] = [a, b].map(({ root }) => root.entries?.get(id)?.marks)
     const byA = isAssigned(ofA, seenByB) || (ofA.length === 0 && ofB.every(seenByA))
     const byB = isAssigned(ofB, seenByA) || (ofB.length === 0 && ofA.every(seenByB))
+    const [[one], [other]] = [ofA, ofB]
+    const isEqual = areEqualParts(one?.value, other?.value)
     // The sides have been created with different values.
-    if (!byA && !byB && ofA[0] && ofB[0] && !areEqualParts(ofA[0].value, ofB[0].value)) return false
+    if (!byA && !byB && one && other && !isEqual) return false
     hasAChanged ||= byA
     hasBChanged ||= byB
+    if (byA || byB) areAlike &&= isEqual && isTick(one) && isTick(other) && one.rank === other.rank
   }
-  return !(hasAChanged && hasBChanged)
+  return areAlike || !(hasAChanged && hasBChanged)
+}
+
+function isTick(mark: Mark | undefined): mark is Mark {
+  return mark !== undefined && mark.rank < mark.at
 }
 
 function isAssigned(marks: readonly Mark[], isSeen: (write: Write) => boolean): boolean {

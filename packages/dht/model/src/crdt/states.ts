@@ -145,7 +145,8 @@ export function writtenState(
   before: Dated,
   plain: EncodedValue,
   written: Written | undefined,
-  now: Millis
+  now: Millis,
+  kind: 'write' | 'tick' = 'write'
 ): EncodedValue {
   const touched = written && writtenTree(written)
   const cut = unlessMalformed(() => touchedPartOf(before.state, plain, touched))
@@ -154,7 +155,7 @@ export function writtenState(
   const tree = cut?.tree ?? treeOf(before, declaration)
   const open = nextWrite(tree, now)
   const state = checked(declaration, cut?.after ?? plain)
-  const hasChanged = recordChanges(tree, state, open, 'write', touched)
+  const hasChanged = recordChanges(tree, state, open, kind, touched)
   // A handler may only have changed the order of some entries.
   if (!hasChanged && areSameBytes(plain, splitState(before.state).plain)) return before.state
   return withBookkeeping(plain, encodeTree({ ...tree, open }, state, cut?.restore))

@@ -95,7 +95,8 @@ function recorded({ key, event, state: given, tracked, time }: Invocation, outco
   }
   if (tracked === undefined) return state
   if (!stateChanged) return tracked.state
-  return event === 'merge' ? adjustedState(tracked, state) : writtenState(tracked, state, written, time)
+  if (event === 'merge') return adjustedState(tracked, state)
+  return writtenState(tracked, state, written, time, event === 'timer' ? 'tick' : 'write')
 }
 
 /** The outcome of an upgrade, whose state continues the writes of the version that was upgraded. */

@@ -36,11 +36,33 @@ describe('undeclared state', () => {
     assert.equal((await sides.answers()).length, 2)
   })
 
-  test('does not conflict if both sides have only run the same tick', async () => {
-    const more = `onPut() { comet.setTimer('once', { after: '1m' }) }, onTimer() { ${A} }`
-    await using sides = await twoSides(objectWith(fields, [], more))
+  for (const [name, action, tick, expected] of [
+    ['is no conflict if the same tick has changed it alike', COUNT, A, [state(2, 1, 0)]],
+    ['conflicts if requests have changed it before that tick', A, A, [state(0, 2, 0), state(0, 2, 0)]],
+    [
+      'conflicts if the ticks have different results',
+      'this.count += n',
+      'this.a = this.count',
+      [state(1, 1, 0), state(2, 2, 0)]
+    ]
+  ] as const)
+    test(name, async () => {
+      const more = `onPut() { comet.setTimer('once', { after: '1m' }) }, onTimer() { ${tick} }`
+      await using sides = await twoSides(objectWith(fields, [action], more))
+      await sides.split()
+      await act(sides.left, action, 1)
+      await sides.network.advance('1s')
+      await act(sides.right, action, 2)
+      await sides.network.advance('2m')
+      await sides.heal()
+      assert.deepEqual(await sides.answers(), expected)
+    })
+
+  test('is no conflict if both sides have run one request', async () => {
+    await using sides = await twoSides(objectWith(fields, [A]))
     await sides.split()
-    await sides.network.advance('2m')
+    for (const node of [sides.left, sides.right])
+      await node.put('k', { value: { action: A }, update: true, idempotencyKey: 'the-same-request' })
     await sides.heal()
     assert.deepEqual(await sides.answers(), [state(0, 1, 0)])
   })
@@ -113,7 +135,7 @@ describe('a restore', () => {
   async function restored(onRight: (node: TestNode, restore: () => Promise<unknown>) => Promise<unknown>) {
     await using sides = await twoSides(code)
     await act(sides.left, FILL)
-    const [{ versions }] = (await sides.left.exportOne('k')).objects
+    const { versions } = (await sides.left.exportOne('k')).objects[0]!
     await act(sides.left, EMPTY)
     await sides.split()
     await onRight(sides.right, () => sides.right.import('k', versions))

@@ -1,4 +1,4 @@
-// Classes as release 0.9.0 has compiled and exported them.
+// Classes as the commit 1812450b has compiled and exported them.
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import type { ExportedVersion } from '@halley/local-client'
