@@ -10,32 +10,18 @@ import { timeless } from './timeless.ts'
 describe('put over siblings: each decides for itself', () => {
   rows([
     {
-      it: 'versions that get the same state become one',
+      it: 'only the last is written, even if the others would get the same state',
       does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z'],
-      ends: 'permit → commit 1 [z!update over a1 b1] as 3.2.2'
-    },
-    {
-      it: 'but not if their code differs',
-      does: 'put z update',
-      meets: '{a1 b1} a1=x!update.get b1=y!update',
       asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z'],
       ends: 'permit → commit 1 [z!update over b1] as 3.2.2'
     },
     {
-      it: 'nor if only one deletes itself',
-      does: 'put z update',
-      meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep z deleteSelf'],
-      ends: 'permit → commit 1 [† over b1] as 3.2.2'
-    },
-    {
-      it: 'one that does not change stays, whatever the client has seen',
+      it: 'with the context of all, only the last is asked, and it replaces the others',
       does: 'put z update over a1 b1',
       meets: '{a1 b1} a1=x!update b1=y!update',
-      asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → keep'],
-      ends: 'permit → commit 1 [z!update over a1] as 3.2.2'
+      asks: ['update y, incoming z → keep z'],
+      ends: 'permit → commit 1 [z!update over a1 b1] as 3.2.2'
     },
     {
       it: 'a plain value beside the object is replaced as by any put',

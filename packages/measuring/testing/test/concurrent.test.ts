@@ -111,13 +111,14 @@ describe('siblings that are not merged', () => {
     await send(k.left, { mark: 'a', set: endAfter('5m') })
     await send(k.right, { mark: 'b', set: endAfter('6m') })
     await k.heal()
-    const values = new Set<string>()
+    const orders = new Set<string>()
     for (let renewals = 0; renewals < 3; renewals++) {
       await send(k.left, { set: endAfter('5m') })
       await k.network.advance('3m')
-      values.add(JSON.stringify((await k.left.get('k')).value))
+      const { siblings } = await k.left.get<Answer>('k')
+      orders.add(siblings!.map(({ value }) => value.marks).join())
     }
-    assert.equal(values.size, 1)
+    assert.equal(orders.size, 1)
     await send(k.left, { set: { once: { after: '10s' } } })
     await k.network.advance('1m')
     assert.deepEqual(await k.answers(), ['1: a once', '1: b once'])
@@ -175,23 +176,6 @@ describe('siblings that are not merged', () => {
   })
 })
 
-test('a tick that changed nothing runs again if onMerge chooses a state that it has not seen', async () => {
-  const close = `onTimer() { if (this.marks.includes('bid')) this.marks.push('closed') }`
-  await using k = await objectWith(
-    code(1, close, `onMerge(all) { return all.find(({ state }) => state.marks.includes('bid')).state }`)
-  )
-  await send(k.left, { set: { close: { after: '1m' } } })
-  await k.split()
-  await send(k.left, { mark: 'bid' })
-  k.left.crash()
-  await k.network.advance('2m')
-  await send(k.right, { mark: 'b' })
-  k.network.heal()
-  k.left.restart()
-  await k.heal()
-  assert.deepEqual(await k.answers(), ['1: bid closed'])
-})
-
 test('a tick that changes nothing does not keep a write from a concurrent renewal', async () => {
   await using k = await objectWith(code(1))
   await send(k.left, { set: { idle: { after: '1m' } } })
@@ -217,53 +201,16 @@ describe('a tick that has changed the state', () => {
       assert.deepEqual(await k.answers(), [`${isDeployed ? 2 : 1}: a first second`])
     })
 
-  test('does not replace the state of a client that has only moved its timer', async () => {
+  test('is kept if a client has only moved its timer, which stays set', async () => {
     await using k = await objectWith(code(1))
-    await send(k.left, { set: { expired: { after: '1m' } } })
+    await send(k.left, { set: { due: { after: '1m' } } })
     await k.split()
-    await send(k.left, { set: { expired: { after: '30m' } } })
+    await send(k.left, { set: { due: { after: '30m' } } })
     await k.network.advance('2m')
     await k.heal()
-    assert.deepEqual(await k.answers(), ['1:', '1: expired'])
-    assert.deepEqual((await k.left.get<Answer>('k')).value!.marks, [])
-  })
-
-  const choosing = (mark: string) =>
-    `onMerge(all) { return all.find(({ state }) => state.marks.includes('${mark}')).state }`
-
-  /** One side writes the mark `a`, and is down while the other runs the timer `due`. */
-  async function missed(source: string, due: object) {
-    const k = await objectWith(source)
-    await send(k.left, { set: { due } })
-    await k.split()
-    await send(k.left, { mark: 'a' })
-    k.left.crash()
-    await k.network.advance('12m')
-    k.network.heal()
-    k.left.restart()
-    await k.heal()
-    return k
-  }
-
-  for (const kind of ['after', 'every'])
-    for (const [chosen, mark, marks] of [
-      ['lacks', 'a', 'a due'],
-      ['has', 'due', 'due']
-    ] as const)
-      test(`counts once if onMerge chooses a state that ${chosen} its change (${kind})`, async () => {
-        await using k = await missed(code(1, choosing(mark)), { [kind]: '10m' })
-        assert.deepEqual(await k.answers(), [`1: ${marks}`])
-      })
-
-  test('loses the timers that follow from it if onMerge chooses a state that lacks its change', async () => {
-    const chase = `onTimer({ name }) {
-      if (name === 'due' && !this.marks.includes('a')) this.marks.push(name), comet.setTimer('remind', { after: '1m' })
-      if (name === 'remind') comet.setTimer('purge', { after: '10m' })
-      if (name === 'purge') comet.deleteSelf()
-    }`
-    await using k = await missed(code(1, choosing('a'), chase), { after: '10m' })
-    await k.network.advance('15m')
-    assert.deepEqual(await k.answers(), ['1: a'])
+    assert.deepEqual(await k.answers(), ['1: due'])
+    await k.network.advance('30m')
+    assert.deepEqual(await k.answers(), ['1: due due'])
   })
 
   test('does not bring back a timer that a client has cleared', async () => {
@@ -342,7 +289,8 @@ describe('a write during a deploy', () => {
         }
         await k.left.deploy('k', { code: code(3, MERGE), ...options })
         await k.network.advance('1m')
-        assert.deepEqual(await k.answers(), ['3: b later once'])
+        // The timer has run without the recovered write, so it runs again.
+        assert.deepEqual(await k.answers(), ['3: b later once once'])
       })
 
       test('stays so through an export and an import, and goes with its object', async () => {

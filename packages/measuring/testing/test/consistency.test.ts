@@ -37,7 +37,8 @@ function outcomeOf(asked: Promise<unknown>): Promise<string> {
 
 /** The values of all versions, as sorted JSON. */
 async function versionsAt(node: TestNode): Promise<string[]> {
-  const { value, siblings = [{ value }] } = await node.get(KEY)
+  const result = await node.get(KEY)
+  const siblings = result.found ? (result.siblings ?? [result]) : []
   return siblings.map(({ value }) => JSON.stringify(value)).sort()
 }
 
@@ -98,7 +99,7 @@ describe('one winner, with strict', () => {
 
   for (const [what, values, left] of [
     ['and a get shows both', [1, 2], ['1', '2']],
-    ['and equal results leave no trace of it', [1, 1], ['1']]
+    ['also if their values are equal', [1, 1], ['1', '1']]
   ] as const)
     it(`with one link cut, two puts with the same condition succeed, ${what}`, async (t) => {
       const { network, homes, context } = await networkWith(t, { value: 0 }, STRICT)

@@ -132,7 +132,8 @@ for (const [title, open, options] of [
 
     test('is kept if its upgrade fails, until a deploy recovers it', async () => {
       await using k = await stranded()
-      assert.deepEqual([await k.answers(), await k.failures()], [[], ['REFUSED']])
+      await assert.rejects(k.answers(), { code: 'CONFLICT' })
+      assert.deepEqual(await k.failures(), ['REFUSED'])
       if (open)
         await assert.rejects(k.right.deploy('k', { code: code(3), update: true }), { code: 'NOT_FOUND' })
       await k.deploy(code(3))

@@ -1,4 +1,4 @@
-// The lifetime that an object's state asks for, when that state is merged.
+// The lifetime of an object whose sides have asked for different ones.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { classCode } from '../../../../test/support/class-code.ts'
@@ -28,9 +28,9 @@ const expiryOf = async ({ right }: Sides) =>
   (await right.inspect('k')).versions.map(({ expiresAt }) => expiresAt)
 
 /** The left side empties the cart, which then lasts five minutes. Later the right side fills it, and leaves the lifetime as it was. */
-async function emptiedAndFilled(merge: string, first: object = lasting('30d', ['tea'])) {
+async function emptiedAndFilled(merge: string) {
   const k = await twoSides(cart(merge))
-  await send(k.left, first)
+  await send(k.left, lasting('30d', ['tea']))
   await k.split()
   await send(k.left, lasting('5m', []))
   await k.network.advance('5s')
@@ -38,119 +38,102 @@ async function emptiedAndFilled(merge: string, first: object = lasting('30d', ['
   return k
 }
 
-for (const [when, apart] of [
-  ['before', '1s'],
-  ['after', '6m']
-] as const)
-  describe(`if the sides meet ${when} the shorter lifetime has ended`, () => {
-    for (const [how, merge, first, answers] of [
-      ['the latest write has the longer one', LATEST, undefined, [['cake']]],
-      ['the latest write has none', LATEST, { items: ['tea'] }, []],
-      [
-        'onMerge chooses the longer one',
-        union(`this.replication = { lifetime: '30d' }`),
-        undefined,
-        [['cake']]
-      ],
-      [
-        'onMerge chooses it in other units',
-        union('this.replication = { lifetime: 30 * 864e5 }'),
-        undefined,
-        [['cake']]
-      ],
-      [
-        'onMerge chooses a new, longer one',
-        union(`this.replication = { lifetime: '1h' }`),
-        undefined,
-        [['cake']]
-      ],
-      [
-        'onMerge looks for the longer one',
-        union(
-          `this.replication = all.find(({ state }) => state.replication.lifetime !== '5m').state.replication`
-        ),
-        undefined,
-        [['cake']]
-      ],
-      ['onMerge clears it', union('this.replication = { lifetime: null }'), undefined, [['cake']]],
-      ['onMerge chooses the shorter one', union(`this.replication = { lifetime: '5m' }`), undefined, []],
-      ['onMerge builds a state without one', `onMerge() { return { items: ['x'] } }`, { items: ['tea'] }, []],
-      ['there is no onMerge', '', undefined, []]
-    ] as const) {
-      test(`the object ${answers.length > 0 ? 'lasts' : 'ends'} if ${how}`, async () => {
-        await using k = await emptiedAndFilled(merge, first)
-        await k.network.advance(apart)
-        await k.heal()
-        await k.network.advance('6m')
-        assert.deepEqual(await k.answers(), answers)
-        if (merge !== '') assert.equal((await expiryOf(k)).length, 1, 'the merge is stored')
-      })
-    }
+/** When a side has last written, and when it would end alone. */
+async function timesOf(node: Sides['left']) {
+  const { writtenAt, expiresAt } = (await node.inspect('k')).versions[0]!
+  return { writtenAt, expiresAt }
+}
+
+describe('if both sides have changed the state', () => {
+  const choosing = (lifetime: string) => union(`this.replication = { lifetime: ${lifetime} }`)
+
+  for (const [how, merge, side] of [
+    ['leaves the lifetime alone', union(''), 'right'],
+    ['builds a state without a lifetime', `onMerge() { return { items: ['x'] } }`, 'right'],
+    ['chooses an invalid duration', choosing(`'soon'`), 'right'],
+    ['chooses the shorter duration', choosing(`'5m'`), 'left']
+  ] as const)
+    test(`an onMerge that ${how} gives the ${side === 'left' ? 'earlier' : 'later'} end`, async () => {
+      await using k = await emptiedAndFilled(merge)
+      const { expiresAt } = await timesOf(k[side])
+      await k.heal()
+      assert.deepEqual(await expiryOf(k), [expiresAt!])
+    })
+
+  test('a duration that no side has counts from the latest write', async () => {
+    await using k = await emptiedAndFilled(choosing(`'1h'`))
+    const { writtenAt } = await timesOf(k.right)
+    await k.heal()
+    assert.deepEqual(await expiryOf(k), [writtenAt + 3_600_000])
   })
 
-describe('a session that one side has revoked, and the other has used', () => {
-  const REVOKED = 'all.some(({ state }) => state.isRevoked)'
-  const SEEN = 'Math.max(...all.map(({ state }) => state.seen))'
+  test('an onMerge that chooses null makes the object last', async () => {
+    await using k = await emptiedAndFilled(choosing('null'))
+    await k.heal()
+    assert.deepEqual(await expiryOf(k), [undefined])
+  })
 
-  for (const [how, merge, revoke = 'this.isRevoked = true'] of [
-    ['changes `this`', `this.isRevoked = ${REVOKED}`],
-    ['changes `this`, and only the lifetime was changed', `this.seen = ${SEEN}`, ''],
-    ['starts from the first state', `return { ...all[0].state, seen: ${SEEN} }`, ''],
-    [
-      'starts from the latest state',
-      `return { ...all.toSorted((a, b) => b.writtenAt - a.writtenAt)[0].state, isRevoked: ${REVOKED} }`
-    ],
-    ['fails', `throw new Error('a bug')`]
-  ])
-    for (const apart of ['1s', '6m'])
-      test(`ends if onMerge ${how}, after ${apart} apart`, async () => {
-        const code = `export default {
-          seen: 0,
-          isRevoked: false,
-          replication: { lifetime: '30d' },
-          onUpdate({ revoke }) {
-            if (!revoke) return void this.seen++
-            ${revoke}
-            this.replication = { lifetime: '5m' }
-          },
-          onMerge(all) { ${merge} }
-        }`
-        for (const [revoking, using] of [
-          ['left', 'right'],
-          ['right', 'left']
-        ] as const) {
-          await using k = await twoSides(code)
-          await k.split()
-          await send(k[revoking], { revoke: true })
-          await k.network.advance('5s')
-          await send(k[using], {})
-          await k.network.advance(apart)
-          await k.heal()
-          await k.network.advance('5m')
-          const stored = k.network.replicas('k').flatMap(({ versions }) => versions)
-          assert.ok(stored.every(({ expiresAt = Infinity }) => expiresAt < k.network.time))
-          assert.deepEqual(await k.answers(), [])
-        }
+  for (const [longer, shorter] of [
+    ['left', 'right'],
+    ['right', 'left']
+  ] as const)
+    for (const lifetime of ['30d', undefined])
+      test(`onMerge begins with the longer lifetime: ${lifetime ?? 'none'}, on the ${longer} side`, async () => {
+        await using k = await twoSides(cart('onMerge() { this.items = [this.replication] }'))
+        await k.split()
+        await send(k[longer], { replication: { r: 1, ...(lifetime && { lifetime }) } })
+        await k.network.advance('5s')
+        await send(k[shorter], { replication: { r: 1, lifetime: '5m' } })
+        const { expiresAt } = await timesOf(k[longer])
+        await k.heal()
+        assert.deepEqual(await k.answers(), [[{ r: 1, ...(lifetime && { lifetime }) }]])
+        assert.deepEqual(await expiryOf(k), [expiresAt])
       })
+
+  for (const [how, merge, answers] of [
+    ['onMerge leaves it alone', union(''), [['cake']]],
+    ['onMerge chooses it', choosing(`'5m'`), []],
+    ['onMerge fails', `onMerge() { throw new Error('a bug') }`, [[], ['cake']]],
+    ['there is no onMerge', '', [[], ['cake']]]
+  ] as const)
+    test(`a lifetime that ran out during the partition ${answers.length > 0 ? 'ends nothing' : 'ends the object'} if ${how}`, async () => {
+      await using k = await emptiedAndFilled(merge)
+      await k.network.advance('6m')
+      await k.heal()
+      assert.deepEqual(await k.answers(), answers)
+    })
 })
 
-test('a get that is the first to see onMerge fail finds nothing after the shorter lifetime', async () => {
-  await using k = await emptiedAndFilled(`onMerge() { throw new Error('a bug') }`)
-  await k.network.advance('6m')
-  await k.meet()
-  assert.deepEqual(await k.answers(), [])
-})
+describe('a shorter lifetime holds', () => {
+  const TIMED = cart(`onTimer() {},
+    onGet({ payload }) { if (payload) comet.setTimer('later', payload); return this.items }`)
+  const setTimer = (node: Sides['left']) => node.get('k', { payload: { after: '1h' } })
 
-test('a longer lifetime that one side has chosen holds even if onMerge keeps the shorter one', async () => {
-  await using k = await twoSides(cart(LATEST))
-  await send(k.left, lasting('5m'))
-  await k.split()
-  await send(k.left, lasting('30d'))
-  await k.network.advance('5s')
-  await send(k.right, { items: ['cake'] })
-  await k.heal()
-  await k.network.advance('6m')
-  assert.deepEqual(await k.answers(), [['cake']])
+  test('if the other side has left the state alone', async () => {
+    await using k = await twoSides(TIMED)
+    await k.split()
+    await send(k.left, lasting('5m', ['tea']))
+    await setTimer(k.right)
+    const { expiresAt } = await timesOf(k.left)
+    await k.heal()
+    assert.deepEqual([await k.answers(), await expiryOf(k)], [[['tea']], [expiresAt!]])
+  })
+
+  test('against a third side that has left the state alone', async () => {
+    await using k = await twoSides(TIMED, { nodes: 3, n: 3 })
+    const third = k.network.nodes[2]!
+    await k.split()
+    k.network.partition([third])
+    await k.network.advance('20s')
+    await send(k.left, lasting('5m', ['tea']))
+    await send(k.right, lasting('10m', ['cake']))
+    await setTimer(third)
+    await k.heal()
+    await k.network.advance('8m')
+    assert.deepEqual(await k.answers(), [['tea'], ['cake']])
+    await k.network.advance('2m')
+    assert.deepEqual(await k.answers(), [])
+  })
 })
 
 describe('the ttl of a put', () => {

@@ -155,18 +155,17 @@ describe('a timer that has run only on the other side', () => {
     return k
   }
 
-  for (const timer of [`{ after: '1m' }`, `{ every: '1m' }`])
-    test(`does the work of both sides once (${timer})`, async () => {
-      await using k = await missed(queue({ timer }))
-      await k.returnAfter('5m')
-      assert.deepEqual(await k.answers(), [{ a: 1, b: 1 }])
-    })
+  test('runs again, and does the work of both sides once', async () => {
+    await using k = await missed(queue())
+    await k.returnAfter('5m')
+    assert.deepEqual(await k.answers(), [{ a: 1, b: 1 }])
+  })
 
   for (const [merging, merge] of [
     ['with', {}],
     ['without', { isMerged: false }]
   ] as const)
-    test(`does it even if that side has set and run the timer again, ${merging} an onMerge`, async () => {
+    test(`runs again even if that side has set and run it once more, ${merging} an onMerge`, async () => {
       await using k = await missed(queue(merge))
       k.left.crash()
       await k.network.advance('2m')
@@ -188,192 +187,104 @@ describe('a timer that has run only on the other side', () => {
     )
   })
 
-  const slow = (more: object) => queue({ timer: `{ after: '1h' }`, ...more })
-  const ONCE = { set: { once: { after: '1m' } } }
-
-  for (const [what, inTimer] of [
-    ['counts', ''],
-    ['draws an id', `if (name === 'once') this.done[Math.random()] = 7`],
-    [
-      'calls other nodes',
-      `if (name === 'once') return comet.lookup().then(() => void (this.done.once = 1 + (this.done.once ?? 0)))`
-    ]
-  ])
-    test(`does not run again if it only ${what}, as it has on its own side`, async () => {
-      await using k = await missed(slow({ inTimer }), ONCE)
-      await k.returnAfter('5m')
-      const [done] = (await k.answers()) as Record<string, number>[]
-      assert.deepEqual([done!.b, done!.once], [0, 1])
-      assert.ok(Object.keys(done!).length <= 3)
-    })
-
-  for (const [what, action, answers] of [
-    ['delete the object', 'comet.deleteSelf()', []],
-    ['set another timer', `comet.setTimer('flush', { after: '1s' })`, [{ b: 1 }]],
-    ['call other nodes', 'return comet.lookup().then(() => void this.done.b++)', [{ b: 1 }]]
-  ] as const)
-    test(`runs again if the other side's change makes it ${what}`, async () => {
-      await using k = await missed(
-        slow({ inTimer: `if (name === 'once') { if (this.done.b === 0) ${action}; return }` }),
-        ONCE
-      )
-      await k.returnAfter('5m')
-      assert.deepEqual(await k.answers(), answers)
-    })
-
-  for (const [what, action, isRepeated] of [
-    ['charge a fee', 'this.done.fee = (this.done.fee ?? 0) + 1', false],
-    ['set another timer', `comet.setTimer('fee', { after: '1s' })`, false],
-    ['note the time', 'this.ranAt = Date.now(); this.ranOn = new Date()', true],
-    ['set its own timer', `comet.setTimer('once', { after: '1h' })`, true]
-  ] as const)
-    test(`${isRepeated ? 'does' : 'leaves'} the other side's work if it would also ${what} again`, async () => {
-      const inTimer = `if (name === 'once') { ${action}; if (this.done.b === 0) this.done.b++; return }`
-      await using k = await missed(slow({ inTimer }), ONCE)
-      await k.returnAfter('5m')
-      assert.deepEqual(await k.answers(), [isRepeated ? { b: 1 } : { b: 0, fee: 1 }])
-    })
-
-  test('does the work that the other side has added to a crdt field', async () => {
-    await using k = await missed(`export default {
+  test('runs again for a change of a crdt field', async () => {
+    const code = `export default {
       jobs: crdt.set(),
       done: crdt.set(),
       onPut() { comet.setTimer('work', { after: '1m' }) },
-      last: '',
-      onUpdate({ add }) { this.jobs.add(add); this.last = add },
-      onMerge(all) { this.last = all.map(({ state }) => state.last).sort().at(-1) },
+      onUpdate({ add }) { this.jobs.add(add) },
       onTimer() { for (const job of this.jobs) this.done.add(job) },
       onGet() { return [...this.done].sort() }
-    }`)
+    }`
+    await using k = await missed(code)
     await k.returnAfter('5m')
     assert.deepEqual(await k.answers(), [['a', 'b']])
   })
 
-  const FIRST_RESULT = 'all.map(({ state }) => state.result).find(Boolean) ?? 0'
-  const HIGHEST_RESULT = 'Math.max(...all.map(({ state }) => state.result))'
+  /** The timer `flush` stays out of the way. */
+  const slow = (inTimer = '', inMerge = '') => queue({ timer: `{ after: '1d' }`, inTimer, inMerge })
+  const ONCE = { once: { after: '1m' } }
+  const ONCE_AND_LATE = { ...ONCE, late: { after: '3m' } }
+  const inOnce = (action: string) => `if (name === 'once') ${action}`
 
-  for (const [what, onTimer, merged, result] of [
-    ['name another winner', 'this.result = this.items.at(-1)', FIRST_RESULT, 'a'],
+  for (const [what, code, set, runs] of [
+    ['runs again even if it only counts', slow(), ONCE, { once: 2 }],
     [
-      'name another winner, whom the other order keeps',
-      'this.result = this.items.at(-1)',
-      FIRST_RESULT.replace('find', 'findLast'),
-      'a'
+      'runs again if its tick has changed nothing',
+      slow(`if (this.done.b === undefined) return`),
+      ONCE,
+      { once: 1 }
     ],
     [
-      'only move its time stamp',
-      'if (this.items.at(-1) !== "a") this.result = Date.now(); else this.result = 1',
-      FIRST_RESULT,
-      1
+      'runs again if its tick has set it for later',
+      slow(inOnce(`comet.setTimer('once', { after: '1h' })`)),
+      ONCE,
+      { once: 2 }
     ],
-    ['write another invoice', 'this.result = this.items.length', FIRST_RESULT, 1],
+    ['does not run again if it repeats', slow(), { beat: { every: '4m' } }, { beat: 1 }],
+    ['stays cleared if onMerge clears it', slow('', `comet.clearTimer('once')`), ONCE, { once: 1 }],
+    ['stays cleared if its tick has cleared it', slow('comet.clearTimer(name)'), ONCE, { once: 1 }],
     [
-      'charge a fee that it could not before',
-      'if (this.items.length > this.result) this.result++',
-      HIGHEST_RESULT,
-      1
-    ],
-    [
-      'delete what neither side alone would',
-      'this.result = 1; if (this.items[1]) comet.deleteSelf()',
-      HIGHEST_RESULT,
-      1
+      'stays cleared if it repeats, and its tick has cleared it',
+      slow('comet.clearTimer(name)'),
+      { beat: { every: '1m' } },
+      { beat: 1 }
     ],
     [
-      'move a cursor, which it would have on both sides',
-      'this.result = this.items.at(-1).charCodeAt(0)',
-      HIGHEST_RESULT,
-      98
+      'leaves a timer cleared that its tick has cleared',
+      slow(inOnce(`comet.clearTimer('late'), comet.clearTimer('once')`)),
+      ONCE_AND_LATE,
+      { once: 1 }
+    ],
+    [
+      'leaves a timer postponed that its tick has postponed',
+      slow(inOnce(`comet.setTimer('late', { after: '1h' }), comet.clearTimer('once')`)),
+      ONCE_AND_LATE,
+      { once: 1 }
     ]
   ] as const)
-    test(`has the result ${result} if it would ${what}`, async () => {
-      await using k = await twoSides(`export default {
-        items: [],
-        result: 0,
-        onPut() { comet.setTimer('close', { after: '1m' }) },
-        onUpdate({ add }) { this.items.push(add) },
-        onTimer() { ${onTimer} },
-        onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort(); this.result = ${merged} }
-      }`)
-      await k.split()
-      await send(k.right, { add: 'a' })
-      await send(k.left, { add: 'b' })
+    test(what, async () => {
+      await using k = await missed(code, { set })
       await k.returnAfter('5m')
-      assert.deepEqual(await k.answers(), [{ items: ['a', 'b'], result }])
+      assert.deepEqual(await k.answers(), [{ b: 0, ...runs }])
     })
 
-  const twoJobs = (onTimer: string) => `export default {
-    done: {},
-    first: null,
-    onPut() { comet.setTimer('work', { after: '1m' }) },
-    onUpdate({ add }) { this.done[add] = 0 },
-    onTimer() { const waiting = Object.keys(this.done).filter((job) => !this.done[job]).sort(); ${onTimer} },
-    onMerge(all) { ${UNION}; this.first = all.map(({ state }) => state.first).find(Boolean) ?? null },
-    onGet() { return Object.keys(this.done).filter((job) => !this.done[job]) }
-  }`
-  const ALL_JOBS = 'for (const job of waiting) this.done[job] = 1'
-
-  for (const [what, onTimer, waiting] of [
-    [
-      'overturn a result that onMerge keeps',
-      `${ALL_JOBS}; this.first = Object.keys(this.done).sort().at(-1)`,
-      ['b']
-    ],
-    ['note the time, which onMerge ignores', `${ALL_JOBS}; if (waiting[0]) this.first = Date.now()`, []],
-    [
-      'do only one job at a time',
-      `if (waiting[0]) this.done[waiting[0]] = 1; if (waiting[1]) comet.setTimer('work', { after: '1s' })`,
-      []
-    ]
-  ] as const)
-    test(`${waiting.length > 0 ? 'leaves' : 'does'} the other side's job if it would ${what}`, async () => {
-      await using k = await missed(twoJobs(onTimer))
-      await k.returnAfter('5m')
-      assert.deepEqual(await k.answers(), [waiting])
-    })
-
-  test('does not run again if its ticks go on, or if onMerge decides about it, and its trials leave no trace', async () => {
-    const inTimer = `comet.log(name); if (this.done.b === 0 && name !== 'count') this.done.seen = 1`
-    const set = { beat: { every: '4m' }, once: { after: '1m' }, count: { after: '1m' } }
-    await using k = await missed(slow({ inTimer, inMerge: `comet.clearTimer('once')` }), { set })
-    await k.returnAfter('5m')
-    assert.deepEqual(await k.answers(), [{ b: 0, beat: 1, count: 1, once: 1 }])
-    assert.deepEqual(
-      k.network
-        .logs('k')
-        .map(({ text }) => text)
-        .sort(),
-      ['beat', 'count', 'once']
-    )
-  })
-
-  test('keeps nothing that a trial has put into `local`', async () => {
-    const inTimer = 'local.ticks = (local.ticks ?? 0) + 1'
-    await using k = await missed(slow({ inTimer }), ONCE)
-    await k.returnAfter('5m')
-    const ticks = k.network
-      .replicas('k')
-      .flatMap(({ local }) => (local as { ticks?: number } | undefined)?.ticks ?? [])
-    assert.deepEqual(ticks, [1])
-  })
-
-  test('does not run again if neither side has changed the state', async () => {
-    await using k = await twoSides(queue({ inTimer: 'return comet.log(name)' }))
-    await send(k.left, { set: { once: { after: '1m' } } })
+  test('does not run again if the other side has left the state alone', async () => {
+    await using k = await twoSides(slow())
+    await send(k.left, { set: ONCE })
     await k.split()
-    await send(k.left, { set: { left: { after: '1h' } } })
-    await send(k.right, { set: { right: { after: '1h' } } })
+    await send(k.left, { set: { other: { after: '1h' } } })
     await k.returnAfter('5m')
-    assert.equal(k.network.logs('k').filter(({ text }) => text === 'once').length, 1)
+    assert.deepEqual(await k.answers(), [{ once: 1 }])
   })
 
-  test('runs again if its tick has changed nothing, and its side has only set another timer', async () => {
-    const inTimer = `if (name === 'close' && this.done.b === undefined) return`
-    await using k = await missed(queue({ timer: `{ after: '1h' }`, inTimer }), {
-      set: { close: { after: '1m' } }
-    })
-    await send(k.right, { set: { other: { after: '1h' } } })
+  test('does not run again if only a tick has changed the state on the other side', async () => {
+    const code = slow(`if (name === 'early' && comet.getNodeID() !== 'n0') return`)
+    await using k = await twoSides(code)
+    await send(k.left, { set: { early: { after: '1m' }, once: { after: '3m' } } })
+    await k.split()
+    await k.network.advance('1m')
     await k.returnAfter('5m')
-    assert.deepEqual(await k.answers(), [{ b: 0, close: 1 }])
+    assert.deepEqual(await k.answers(), [{ early: 1, once: 1 }])
   })
+
+  test('is due when the sides meet, while the other timers keep their times', async () => {
+    await using k = await missed(slow('comet.log(arguments[0].due)'), { set: ONCE })
+    const [flush] = (await k.left.inspect('k')).versions[0]!.timers!.filter(({ name }) => name === 'flush')
+    const downAt = k.network.time
+    await k.returnAfter('5m')
+    assert.ok(Number(k.network.logs('k').at(-1)!.text) > downAt + 300_000)
+    assert.deepEqual(await timersOf(k), [flush])
+  })
+})
+
+test('a one-shot timer that has run on both sides does not run again', async () => {
+  await using k = await twoSides(queue({ timer: `{ after: '1d' }` }))
+  await send(k.left, { set: { once: { after: '1m' } } })
+  await k.split()
+  await send(k.left, { add: 'a' })
+  await send(k.right, { add: 'b' })
+  await k.network.advance('2m')
+  await k.heal()
+  assert.deepEqual(await k.answers(), [{ a: 0, b: 0, once: 1 }])
 })

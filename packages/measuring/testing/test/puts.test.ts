@@ -236,7 +236,8 @@ test('a new object supersedes an expired one, and has only the `local` that its 
 
 describe('siblings, which only always-writable objects have', () => {
   const valuesAt = async (node: TestNode) => {
-    const { value, siblings = [{ value }] } = await node.get('k')
+    const result = await node.get('k')
+    const siblings = result.found ? (result.siblings ?? [result]) : []
     return siblings.map((one) => JSON.stringify(one.value)).sort()
   }
 
@@ -271,7 +272,7 @@ describe('siblings, which only always-writable objects have', () => {
     assert.deepEqual(await valuesAt(here), ['4'])
   })
 
-  test('an update rewrites one sibling, which replaces those that end with the same state', async () => {
+  test('an update changes the last sibling, which replaces the others only with their context', async () => {
     const code = object(
       's: "", onUpdate({ add, set }) { this.s = set ?? this.s + add }, onGet() { return this.s }'
     )
@@ -279,10 +280,13 @@ describe('siblings, which only always-writable objects have', () => {
     const { node } = halves
     await node.put('k', { code, context: (await node.get('k')).context })
     assert.deepEqual(await valuesAt(node), ['"n0"', '"n1"'])
+    const [first, last] = (await node.get<string>('k')).siblings!.map(({ value }) => value)
     await node.set('k', { add: '!' }, { update: true })
-    assert.deepEqual((await valuesAt(node)).map((text) => text.includes('!')).sort(), [false, true])
-    await node.set('k', { set: 'one' }, { update: true })
-    assert.deepEqual(await valuesAt(node), ['"one"'])
+    assert.deepEqual(await valuesAt(node), [`"${first}"`, `"${last}!"`].sort())
+    await node.set('k', { set: first! }, { update: true })
+    assert.deepEqual(await valuesAt(node), [`"${first}"`, `"${first}"`])
+    await node.put('k', { value: { add: '?' }, update: true, context: (await node.get('k')).context })
+    assert.deepEqual(await valuesAt(node), [`"${first}?"`])
   })
 
   for (const open of [false, true])

@@ -237,7 +237,8 @@ test('an always-writable class takes a corrected onMerge', async () => {
     west.classes.deploy('list', {
       code: await classCode(`export default class List {
         items = []
-        add(item) { return this.items.push(item) }
+        add(item) { this.items.push(item) }
+        count() { return this.items.length }
         onMerge(siblings) { ${merge} }
       }`)
     })
@@ -248,7 +249,8 @@ test('an always-writable class takes a corrected onMerge', async () => {
   for (let round = 0; round < 16; round++) await all.apart(() => add(west).then(() => add(east)))
   await assert.rejects(add(west), { code: 'SIBLINGS_FULL', message: /its onMerge fails/ })
   await deploy(union)
-  assert.equal((await west.classes.call('list', 'one', 'add', ['last'])).value, added + 1)
+  await add(west)
+  assert.equal((await west.classes.call('list', 'one', 'count', [])).value, added)
 })
 
 test('the advice for plain values beside code works', async () => {

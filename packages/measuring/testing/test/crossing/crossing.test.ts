@@ -1,7 +1,7 @@
 // If operations give the same result in every order on one node, they give that result when they cross in a partition, also after all timers have run.
 // The test has no model of how versions merge: every result that it expects is one that a single node has given. There are two exceptions.
 //
-//   1. Without an onMerge, two changed states are siblings, and an instance of a class keeps one of them. An upgrade does not count as a change.
+//   1. Without an onMerge, two changed states get the longer lifetime. Unless they have crdt fields, they are siblings. An upgrade is no change.
 //   2. A client's write survives a concurrent deletion. The object is then exactly what the writer's side has made of it, with the deploys of both sides.
 //
 // To run one variant: node --test --test-name-pattern 'an object with onMerge, with an owner, open, in one way' FILE
@@ -12,7 +12,7 @@ import { createPrng } from '@halley/model'
 import { operationsOf } from './operations.ts'
 import { MOMENTS, type Moment, type Played, play, SIDES, type Step } from './play.ts'
 import { crossingsOf, deletionsAfterDeploys, groupsOf, ordersOf, stepsAt } from './scripts.ts'
-import type { Observation, Variant } from './subjects.ts'
+import { hasOnMerge, type Observation, UNANSWERED, type Variant } from './subjects.ts'
 
 /** A fault in the test's objects could make all orders disagree, so each extent has to compare a minimum of crossings. */
 const EXTENTS = [
@@ -58,8 +58,18 @@ function testVariant(extent: (typeof EXTENTS)[number], variant: Variant): void {
     groups.push(...deletions.map(({ steps }) => steps))
     const survivors = scripts.flatMap(({ steps }) => ordersOf(survivorsOf(steps) ?? []))
     const halves = scripts.flatMap(({ steps }) => SIDES.map((side) => stepsAt(side, steps)))
-    const alone = await onOneNode(variant, [[], ...groups.flatMap(ordersOf), ...halves, ...survivors])
-    const comparable = scripts.filter(({ steps }) => commute(steps, alone) && areAccepted(steps, alone))
+    const shared = scripts.map(({ steps }) => sharedSteps(steps))
+    const alone = await onOneNode(variant, [
+      [],
+      ...groups.flatMap(ordersOf),
+      ...halves,
+      ...shared,
+      ...survivors
+    ])
+    const comparable = scripts.filter(
+      ({ steps }) =>
+        commute(steps, alone) && areAccepted(steps, alone) && !mayBeInexact(variant, steps, alone)
+    )
     const crossed = await play(variant, 'partition', comparable)
 
     const failures = crossed.flatMap((played) => {
@@ -106,6 +116,12 @@ function areAccepted(steps: readonly Step[], alone: Alone): boolean {
   return SIDES.every((side) => alone(stepsAt(side, steps)).refusals.length === 0)
 }
 
+/** The upgrade moves a crdt field, so the sides may conflict. ../crdt/exactness.test.ts tests when they do. */
+function mayBeInexact(variant: Variant, steps: readonly Step[], alone: Alone): boolean {
+  const reshapes = steps.some(({ operation }) => operation.name === 'reshape')
+  return reshapes && variant.hasCrdt === true && !hasOnMerge(variant) && haveBothChanged(steps, alone)
+}
+
 /** The steps were concurrent if each side has acknowledged its own, and shows their result and nothing else. */
 function faultWhileApart({ steps, refusals, seen }: Played, alone: Alone): string | undefined {
   if (refusals.length > 0) return refusals.join(', ')
@@ -122,28 +138,10 @@ function faultWhileApart({ steps, refusals, seen }: Played, alone: Alone): strin
 function faultAfterwards(variant: Variant, { steps, seen }: Played, alone: Alone): string | undefined {
   const moments = MOMENTS.filter((moment) => seen.has(moment))
   const effective = survivorsOf(steps) ?? steps
-  const conflicts = effective === steps ? conflictsOf(variant, steps, alone) : []
+  const isUnmerged = effective === steps && !hasOnMerge(variant) && haveBothChanged(steps, alone)
   const expectedAt = (moment: Moment): Observation => {
     const serial = alone(effective).seen.get(moment)!
-    const { state, copies } = seen.get(moment)!
-    const isConflict = conflicts.some((states) => isDeepStrictEqual(states, state))
-    if (!exists(serial) || !isConflict) return serial
-    // An instance chooses its quorum in its state. So from its next write on, it has the quorum of the state that it has kept.
-    const followsState = variant.isClass && state[0]!.endsWith(` ${copies[0]}`)
-    // It also lasts as long as the state that it has kept asks for.
-    const kept = SIDES.map((side) => stepsAt(side, steps))
-      .filter(
-        (some) =>
-          variant.isClass && isDeepStrictEqual(alone(some).seen.get('after the healing')!.state, state)
-      )
-      .flatMap((some) => alone(some).seen.get('after the healing')!.expiry)
-    const expiry = [...serial.expiry, ...kept].sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))
-    return {
-      ...serial,
-      state,
-      ...(followsState && { copies }),
-      ...(kept.length > 0 && { expiry: expiry.slice(0, 1) })
-    }
+    return exists(serial) && isUnmerged ? withoutOnMerge(variant, serial, sidesOf(steps, alone)) : serial
   }
   for (const moment of moments) {
     const difference = differenceOf(seen.get(moment)!, expectedAt(moment))
@@ -152,13 +150,34 @@ function faultAfterwards(variant: Variant, { steps, seen }: Played, alone: Alone
   return undefined
 }
 
-/** The first exception: the lists of states that may take the place of the combined state. */
-function conflictsOf({ hasMerge, isClass }: Variant, steps: readonly Step[], alone: Alone): string[][] {
-  const stateAfter = (some: readonly Step[]) => alone(some).seen.get('after the healing')!.state
-  const states = SIDES.flatMap((side) => stateAfter(stepsAt(side, steps)))
-  const changed = states.filter((state) => !stateAfter([]).includes(state))
-  if (hasMerge || changed.length < 2) return []
-  return isClass ? changed.map((state) => [state]) : [changed.toSorted()]
+/** What each side shows alone. */
+function sidesOf(steps: readonly Step[], alone: Alone): Observation[] {
+  return SIDES.map((side) => alone(stepsAt(side, steps)).seen.get('after the healing')!)
+}
+
+/** The ticks that run on both sides. */
+function sharedSteps(steps: readonly Step[]): readonly Step[] {
+  return stepsAt('near', stepsAt('far', steps))
+}
+
+/** Equal states are two changes, unless the same ticks have made them. */
+function haveBothChanged(steps: readonly Step[], alone: Alone): boolean {
+  const differsFrom = (some: readonly Step[]) => (side: Observation) =>
+    !isDeepStrictEqual(side.state, alone(some).seen.get('after the healing')!.state)
+  const sides = sidesOf(steps, alone)
+  return sides.every(exists) && sides.every(differsFrom([])) && sides.some(differsFrom(sharedSteps(steps)))
+}
+
+/** The first exception. */
+function withoutOnMerge(variant: Variant, serial: Observation, sides: readonly Observation[]): Observation {
+  const minutesOf = ({ expiry }: Observation): number => Number.parseInt(expiry[0]!, 10)
+  const { expiry, state } = sides.reduce((a, b) => (minutesOf(a) > minutesOf(b) ? a : b))
+  if (variant.hasCrdt) {
+    const lifetime = /"\d+m"/
+    return { ...serial, expiry, state: [serial.state[0]!.replace(lifetime, state[0]!.match(lifetime)![0])] }
+  }
+  const siblings = variant.isClass ? UNANSWERED : { state: sides.flatMap((side) => side.state).sort() }
+  return { ...serial, expiry, ...siblings }
 }
 
 /** The second exception: the steps of the side on which a client wrote, while only the other side deleted. */

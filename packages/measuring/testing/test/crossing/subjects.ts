@@ -4,7 +4,7 @@
 // answer, and the third has an onUpgrade that moves the marks to another field.
 //
 // In a variant with jobs, the timer `next` and the lifetime follow from the marks: each opens or closes a job.
-import { createOperatorKey } from 'halley'
+import { createOperatorKey, HalleyError } from 'halley'
 import { classCode } from '../../../../../test/support/class-code.ts'
 import type { TestNode } from '../../src/index.ts'
 
@@ -16,6 +16,10 @@ export interface Variant {
   readonly hasJobs?: true
   /** The fields have crdt types. The object then merges, but has an onMerge only for its jobs. */
   readonly hasCrdt?: true
+}
+
+export function hasOnMerge({ hasMerge, hasCrdt, hasJobs }: Variant): boolean {
+  return hasCrdt ? hasJobs === true : hasMerge
 }
 
 export type Release = 1 | 2 | 3
@@ -61,11 +65,12 @@ export function tickName(mark: string, nodes: readonly TestNode[], next?: number
 
 /** The names of the fields, and their initial values. */
 function fieldsOf({ hasCrdt }: Variant, release: Release): [string, string][] {
-  const [list, lifetime] = hasCrdt ? ['crdt.set()', "crdt.latest('12m')"] : ['[]', "'12m'"]
+  const list = hasCrdt ? 'crdt.set()' : '[]'
+  const [lifetime, n] = ["'12m'", '3'].map((value) => (hasCrdt ? `crdt.latest(${value})` : value))
   return [
     release === 3 ? ['book', `{ marks: ${list} }`] : ['marks', list],
     ['alarms', list],
-    ['replication', `{ lifetime: ${lifetime}, n: 3 }`]
+    ['replication', `{ lifetime: ${lifetime}, n: ${n} }`]
   ]
 }
 
@@ -200,34 +205,48 @@ export type Observation = Readonly<Record<keyof typeof ABSENT, readonly string[]
 
 const ABSENT = { state: [], code: [], owner: [], timers: [], alarms: [], expiry: [], copies: [] }
 
+/** An instance whose versions conflict answers no call, so it shows only this. */
+export const UNANSWERED = { state: ['CONFLICT'], code: [], alarms: [] }
+
 export async function observe(subject: Subject): Promise<Observation> {
   const answers = await answersOf(subject)
-  if (answers.length === 0) return ABSENT
+  if (answers?.length === 0) return ABSENT
   const { versions, quorum } = await subject.node.inspect(subject.key)
   const live = versions.filter(({ kind }) => kind === 'value')
   const timers = live.flatMap((version) => version.timers ?? [])
   return {
-    state: answers
-      .map(({ marks, replication: { lifetime, n } }) => [...marks, JSON.stringify(lifetime), n].join(' '))
-      .sort(),
-    code: distinct(answers.map(({ release, fields }) => `v${release} with ${fields}`)),
+    ...(answers === undefined ? UNANSWERED : partsOf(answers)),
     owner: distinct(live.map(({ ownedBy, handedTo }) => `${nameOf(ownedBy)} to ${nameOf(handedTo)}`)),
     timers: distinct(timers.map(({ name, due }) => `${name}@${secondOf(due)}`)),
-    alarms: distinct(answers.flatMap(({ alarms }) => alarms.map(markRepetition))),
     expiry: distinct(live.map(({ expiresAt }) => expiryOf(expiresAt))),
     copies: [String(quorum.n)]
   }
 }
 
-async function answersOf(subject: Subject): Promise<readonly Answer[]> {
-  if (subject.variant.isClass) {
+function partsOf(answers: readonly Answer[]): Pick<Observation, keyof typeof UNANSWERED> {
+  return {
+    state: answers
+      .map(({ marks, replication: { lifetime, n } }) => [...marks, JSON.stringify(lifetime), n].join(' '))
+      .sort(),
+    code: distinct(answers.map(({ release, fields }) => `v${release} with ${fields}`)),
+    alarms: distinct(answers.flatMap(({ alarms }) => alarms.map(markRepetition)))
+  }
+}
+
+/** Undefined for an instance in conflict. */
+async function answersOf(subject: Subject): Promise<readonly Answer[] | undefined> {
+  if (!subject.variant.isClass) {
+    const result = await subject.node.get<Answer>(subject.key)
+    return result.found ? (result.siblings ?? [result]).map(({ value }) => value!) : []
+  }
+  try {
     // An instance that does not exist answers with its initial state, which has no marks.
     const answer = await instanceOf(subject).answer()
     return answer.marks.length === 0 ? [] : [answer]
+  } catch (error) {
+    if (error instanceof HalleyError && error.code === 'CONFLICT') return undefined
+    throw error
   }
-  const { value, siblings } = await subject.node.get<Answer>(subject.key)
-  if (siblings !== undefined) return siblings.map((sibling) => sibling.value)
-  return value === undefined ? [] : [value]
 }
 
 function markRepetition(alarm: string, at: number, all: readonly string[]): string {
