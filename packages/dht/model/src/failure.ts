@@ -254,7 +254,7 @@ export const FAILURES = {
   SIBLINGS_FULL: {
     means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that response. If the versions have code, send an update that leaves the same state in each, or deploy it with [`crdt` fields](../build/objects/crdt.md) or an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
+      'Get the object, and put one value with the context of that response. If the versions have code, [send an update with that context](../build/objects/concurrent.md#conflicts), or deploy an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
   },
   RECORD_FULL: {
     means:

@@ -69,7 +69,7 @@ type Advice = readonly [cause: string, remedy: string]
 const RETRIED = 'The node tries again within five minutes'
 
 const MERGE_OR_CHOOSE =
-  'Deploy code with an onMerge. For a single object without an owner, its creator can also send an update with the context of a get, which keeps only the last sibling'
+  'Deploy code whose onMerge(siblings) combines their states. For a single object without an owner, its creator can also send an update with the context of a get, which keeps only the last sibling'
 
 const NO_QUORUM: Advice = [
   'too few of its replicas answer, or accept the write',
@@ -94,7 +94,10 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['NO_MERGE', ['its code has no onMerge', MERGE_OR_CHOOSE]],
   [
     'CONFLICT',
-    ['its crdt types do not cover all concurrent changes, and its code has no onMerge', MERGE_OR_CHOOSE]
+    [
+      'both sides have changed state that had no crdt type, or that an upgrade has converted',
+      `${MERGE_OR_CHOOSE}. If the later change of each untyped field should win, declare those as crdt.latest instead`
+    ]
   ],
   [
     'VALUE_BESIDE_CODE',

@@ -242,7 +242,7 @@ describe('a write whose upgrade has failed', () => {
   for (const remedy of ['a deploy', 'a delete'])
     test(`keeps its key after a deletion, until ${remedy}`, async () => {
       await using sides = await crossed(counter(), async (node, at) => {
-        if (at === 2) return add(node, 2)
+        if (at === 2) return void (await add(node, 2))
         await node.deploy('k', { code: strict })
         await node.delete('k')
       })

@@ -197,6 +197,10 @@ export function upgradedState(
 ): EncodedValue {
   const state = checked(declaration, plain)
   const stored = isDeclared ? storedTree(before.state) : undefined
+  // Other bytes would count as a change of the state.
+  const isSame =
+    areEqualParts(stored?.declaration, declaration) && areSameBytes(plain, splitState(before.state).plain)
+  if (isSame) return before.state
   const tree = upgradedTree(stored && closed(stored), declaration, state, before)
   return withBookkeeping(plain, encodeTree(tree, state))
 }

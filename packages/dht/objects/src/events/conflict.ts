@@ -22,7 +22,7 @@ import { mergedStateParts } from './crdt.ts'
 export const IN_CONFLICT: Failure = {
   code: 'CONFLICT',
   message:
-    'concurrent writes have left conflicting versions of the object, so it has no one answer; nothing was changed. Deploy code with an onMerge. "halley inspect" shows the versions, and other remedies'
+    'concurrent writes have left conflicting versions of the object, so it has no one answer; nothing was changed. Deploy code whose onMerge(siblings) combines their states, which "halley export" shows. "halley inspect" names other remedies'
 }
 
 /** Whether a write is missing from the live versions, because its upgrade has failed. A former owner's does not count. */

@@ -67,6 +67,18 @@ describe('undeclared state', () => {
     assert.deepEqual(await sides.answers(), [state(0, 1, 0)])
   })
 
+  test('merges once a deploy declares it as latest', async () => {
+    await using sides = await twoSides(objectWith(fields, [A, B]))
+    await sides.split()
+    await act(sides.left, A)
+    await act(sides.right, B)
+    await sides.heal()
+    await sides.left.deploy('k', {
+      code: objectWith('count: crdt.counter(), a: crdt.latest(0), b: crdt.latest(0)', [])
+    })
+    assert.deepEqual(await sides.answers(), [state(0, 1, 1)])
+  })
+
   test('is reported, and resolved by an update with the context, which keeps all declared writes', async () => {
     const [left, right] = [`${COUNT}; ${A}`, `${COUNT}; ${B}`]
     await using sides = await twoSides(objectWith(fields, [left, right, COUNT]))
