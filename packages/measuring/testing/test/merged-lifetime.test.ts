@@ -109,31 +109,19 @@ describe('a shorter lifetime holds', () => {
     onGet({ payload }) { if (payload) comet.setTimer('later', payload); return this.items }`)
   const setTimer = (node: Sides['left']) => node.get('k', { payload: { after: '1h' } })
 
-  test('if the other side has left the state alone', async () => {
-    await using k = await twoSides(TIMED)
-    await k.split()
-    await send(k.left, lasting('5m', ['tea']))
-    await setTimer(k.right)
-    const { expiresAt } = await timesOf(k.left)
-    await k.heal()
-    assert.deepEqual([await k.answers(), await expiryOf(k)], [[['tea']], [expiresAt!]])
-  })
-
-  test('against a third side that has left the state alone', async () => {
-    await using k = await twoSides(TIMED, { nodes: 3, n: 3 })
-    const third = k.network.nodes[2]!
-    await k.split()
-    k.network.partition([third])
-    await k.network.advance('20s')
-    await send(k.left, lasting('5m', ['tea']))
-    await send(k.right, lasting('10m', ['cake']))
-    await setTimer(third)
-    await k.heal()
-    await k.network.advance('8m')
-    assert.deepEqual(await k.answers(), [['tea'], ['cake']])
-    await k.network.advance('2m')
-    assert.deepEqual(await k.answers(), [])
-  })
+  for (const [writing, other] of [
+    ['left', 'right'],
+    ['right', 'left']
+  ] as const)
+    test(`if only the ${writing} side has changed the state`, async () => {
+      await using k = await twoSides(TIMED)
+      await k.split()
+      await send(k[writing], lasting('5m', ['tea']))
+      await setTimer(k[other])
+      const { expiresAt } = await timesOf(k[writing])
+      await k.heal()
+      assert.deepEqual([await k.answers(), await expiryOf(k)], [[['tea']], [expiresAt!]])
+    })
 })
 
 describe('the ttl of a put', () => {

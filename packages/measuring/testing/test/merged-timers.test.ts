@@ -278,6 +278,30 @@ describe('a timer that has run only on the other side', () => {
   })
 })
 
+for (const [what, setters, options] of [
+  ['both sides have', 'n0 n1', ''],
+  ['repeats', 'n0', `every: '1h'`],
+  ['runs at each replica', 'n0', `on: 'replica'`]
+] as const)
+  test(`a merge does not delay an overdue timer that ${what}`, async () => {
+    const inTimer = `const { due } = arguments[0]
+      if (name === 'late') return comet.log(due)
+      if ('${setters}'.includes(comet.getNodeID())) comet.setTimer('late', { at: due + 300_000, ${options} })`
+    await using k = await twoSides(queue({ timer: `{ after: '1d' }`, inTimer }))
+    await send(k.left, { set: { first: { at: k.network.time + 60_000 } } })
+    await k.split()
+    await send(k.left, { add: 'a' })
+    await send(k.right, { add: 'b' })
+    await k.network.advance('2m')
+    const late = (await k.left.inspect('k')).versions[0]!.timers!.find(({ name }) => name === 'late')!
+    await k.meet()
+    for (const node of k.network.nodes) node.crash()
+    await k.network.advance('5m')
+    for (const node of k.network.nodes) node.restart()
+    await k.network.advance('1m')
+    assert.equal(Number(k.network.logs('k')[0]!.text), late.due)
+  })
+
 test('a one-shot timer that has run on both sides does not run again', async () => {
   await using k = await twoSides(queue({ timer: `{ after: '1d' }` }))
   await send(k.left, { set: { once: { after: '1m' } } })
