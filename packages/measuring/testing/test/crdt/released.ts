@@ -1,4 +1,4 @@
-// Classes as the commit 1812450b has compiled and exported them.
+// Classes as they are stored: compiled and exported, with the bundles of that time.
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import type { ExportedVersion } from '@halley/local-client'
