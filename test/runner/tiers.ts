@@ -55,6 +55,7 @@ const SLOW: readonly string[] = [
   'sandbox/test/{large-states,long-runs,oversize,pool-lost,thread-choice,translation}.test.ts',
   'test/comet/{held,merge-answers,seed,select-replicas,timers-and-merges}.test.ts',
   'test/{differential,open}/**/*.test.ts',
+  'test/merges/many.test.ts',
   'test/month/checks.test.ts',
   'test/pages/{classes,lab}.test.ts',
   'test/queries/{changed-fields,clocks,drawn-deploys,filters,live-pages,provisional,simulated,unique}.test.ts',
@@ -85,7 +86,7 @@ const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
 /** Files that use a simulated network with real handlers. */
 const SIMULATED =
-  '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,queries}/**}'
+  '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,merges,queries}/**}'
 
 const CORES = 'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
 

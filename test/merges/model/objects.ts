@@ -1,0 +1,159 @@
+// The model of one side's copy of an object with code: what requests and time do to its siblings.
+// A function returns several results where the manual leaves a choice.
+import { mergeFields, NO_FIELDS, restoreFields } from './fields.ts'
+import { mergePair, type Rule, Unpredicted } from './rules.ts'
+import { beatOf, type Change, type Code, type Request, type Seen } from './terms.ts'
+import {
+  after,
+  create,
+  eventsOf,
+  type Now,
+  stateOf,
+  TIMERS,
+  tick,
+  update,
+  upgrade,
+  type Version,
+  withTimer
+} from './versions.ts'
+
+export type Copy = readonly Version[]
+
+export const isLive = ({ isDeleted, lastBeat }: Version, beat: number) => !isDeleted && lastBeat >= beat
+
+export function seenOf(copy: Copy, beat: number): Seen {
+  const live = copy.filter((version) => isLive(version, beat))
+  const versions = live.map((version) => {
+    const { code, timers, lastBeat } = version
+    return {
+      value: { ...stateOf(version) },
+      ...(!code.isClass && { edition: code.edition }),
+      timers: { ...timers, ...(timers.repeat && { repeat: beatOf(timers.repeat) }) },
+      lastBeat
+    }
+  })
+  return { versions, isConflict: live.length > 1 }
+}
+
+/** Merges pairs until none merges any more. Three sides may meet in any order. */
+export function settle(copy: Copy, applied: Set<Rule>, staysApart = false): Copy[] {
+  const results: Copy[] = []
+  const siblings = [...copy]
+  for (let i = 0; i < copy.length; i++)
+    for (let j = i + 1; j < copy.length; j++) {
+      const pair = mergePair(siblings[i]!, siblings[j]!, applied, staysApart)
+      if (pair.length === 1)
+        results.push(...settle([...siblings.toSpliced(j, 1).toSpliced(i, 1), ...pair], applied, staysApart))
+      else [siblings[i], siblings[j]] = pair as [Version, Version]
+    }
+  if (results.length === 0) return [siblings]
+  // While two versions conflict, the others need not merge.
+  const remains = !staysApart && results.every((result) => result.length > 1)
+  return remains ? [...results, ...settle(copy, new Set(), true)] : results
+}
+
+/** Runs the timers that are due. Each sibling runs its one-shot timer, and one the repeating timer. */
+export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
+  let results = [copy]
+  for (const name of TIMERS) {
+    const isDue = (one: Version) => isLive(one, now.beat) && (one.timers[name] ?? Infinity) <= until
+    results = results.flatMap((siblings) => {
+      const due = siblings.filter(isDue)
+      if (due.length === 0) return [siblings]
+      const isOverdue = due.some(({ timers }) => beatOf(timers[name]!) < now.beat)
+      if (isOverdue && siblings.length > 1 && due[0]!.code.isTyped)
+        throw new Unpredicted('an overdue tick in a conflict with crdt fields')
+      return (name === 'once' ? [due] : due.map((one) => [one])).flatMap((running) => {
+        const run = () => running.map((one) => tick(one, name, until, now))
+        const ticked = run()
+        const others = siblings.filter((one) => !running.includes(one))
+        const idle = others.map((one) =>
+          isDue(one) ? { ...one, timers: withTimer(one.timers, name, ticked[0]!.timers[name]) } : one
+        )
+        // A tick takes effect at least once, and the second home does not wait with an overdue one.
+        return [[...idle, ...ticked], ...(isOverdue ? [[...idle, ...ticked, ...run()]] : [])]
+      })
+    })
+  }
+  return results
+}
+
+/** @returns the new siblings, or the code of the error */
+export function serve(copy: Copy, request: Request, now: Now, saved: Copy, ofClass?: Code): Copy | string {
+  const live = copy.filter((version) => isLive(version, now.beat))
+  const cause = `${request.do} ${now.step}`
+  switch (request.do) {
+    case 'create':
+      return live.length > 0 ? 'PRECONDITION_FAILED' : [create(request.code, copy)]
+    case 'deploy': {
+      if (live.length === 0) return ofClass ? copy : [create(request.code, copy)]
+      const upgraded = live.map((version) => upgrade(version, request.code))
+      return upgraded.every((version) => version !== undefined) ? upgraded : 'HANDLER_THREW'
+    }
+    case 'delete':
+      if (live.length === 0) return copy
+      return [
+        after({ ...live.at(-1)!, events: eventsOf(copy), isDeleted: true }, { kind: 'deletion', cause })
+      ]
+    case 'restore': {
+      const fields = copy.map((version) => version.fields).reduce(mergeFields, NO_FIELDS)
+      const restored = saved.map((version, at) => {
+        const written = { events: eventsOf(copy), fields: restoreFields(fields, version.fields, now.step) }
+        const event = { kind: 'restore', cause: `${cause} ${at}`, changed: 'rest', touched: TIMERS } as const
+        return after({ ...version, ...written }, event)
+      })
+      return saved.length > 0 ? restored : copy
+    }
+    case 'update':
+    case 'ask':
+    case 'resolve':
+      if (live.length > 0) return change(copy, live, request.do, request.changes, now)
+      if (!ofClass || request.do === 'resolve') return 'NOT_FOUND'
+      return callNew(create(ofClass, copy), copy, request.changes, now)
+    default:
+      return copy
+  }
+}
+
+/** An instance is stored by the first call that changes it. */
+function callNew(instance: Version, copy: Copy, changes: readonly Change[], now: Now): Copy | string {
+  const result = change([instance], [instance], 'update', changes, now)
+  return result[0] === instance ? copy : result
+}
+
+function change(copy: Copy, live: Copy, how: string, changes: readonly Change[], now: Now): Copy | string {
+  const run = (version: Version) =>
+    update(version, changes, now, { kind: 'request', cause: `step ${now.step}` })
+  const last = live.at(-1)!
+  if (how === 'resolve') {
+    const fields = live.map((version) => version.fields).reduce(mergeFields)
+    if (live.some(({ code }) => code.edition !== last.code.edition))
+      throw new Unpredicted('a context that resolves different code')
+    const [once] = live.flatMap(({ timers }) => timers.once ?? []).sort((a, b) => a - b)
+    const resolved = run({
+      ...last,
+      fields,
+      timers: withTimer(last.timers, 'once', once),
+      events: eventsOf(live)
+    })
+    return resolved ? [resolved] : 'UNTYPED'
+  }
+  if (live.some((version) => !run(version))) return 'UNTYPED'
+  const changed = run(last)!
+  if (live.length > 1 && how === 'ask') return 'CONFLICT'
+  if (live.length > 1 && changes.some((one) => one.do === 'lifetime'))
+    throw new Unpredicted('a lifetime that is set during a conflict')
+  const isIdle = changed.rest === last.rest && changed.fields === last.fields
+  if (live.length > 1 && isIdle && (last.code.isClass || changed === last))
+    throw new Unpredicted('a write during a conflict that changes no state')
+  const touched = changes.flatMap((one) => ('name' in one ? one.name : []))
+  return copy.map((version) => {
+    if (version === last) return changed
+    // Siblings share the timers that a request sets or clears.
+    let { timers } = version
+    for (const name of touched) timers = withTimer(timers, name, changed.timers[name])
+    return touched.length > 0
+      ? after({ ...version, timers }, { kind: 'merge', cause: 'shared', touched })
+      : version
+  })
+}

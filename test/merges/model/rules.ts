@@ -1,0 +1,200 @@
+// The rules of docs/build/objects/concurrent.md, for two versions of an object with code.
+import { isDeepStrictEqual } from 'node:util'
+import { mergeFields } from './fields.ts'
+import type { TimerName } from './terms.ts'
+import { type Event, eventsOf, onMerge, TIMERS, upgrade, type Version, withTimer } from './versions.ts'
+
+/** The outcomes that the rules tell apart. A test fails if its histories never reach one. */
+export const RULES = [
+  'one side changed the state',
+  'fields merged by type',
+  'fields merged beside a change',
+  'onMerge decided',
+  'conflict',
+  'conflict of equal results',
+  'same ticks counted as one',
+  'longer lifetime applied',
+  'timer ran again',
+  'timer did not run again',
+  'setting beat clearing',
+  'both set a timer',
+  'write survived a deletion',
+  'deletion won',
+  'missed deploy caught up',
+  'upgrade was not exact',
+  'upgrade threw',
+  'codes differ',
+  'restore met a write'
+] as const
+
+export type Rule = (typeof RULES)[number]
+
+/** The history has reached a case in which the manual is silent, or is known to differ from the product. */
+export class Unpredicted extends Error {}
+
+/** A version, and what has happened to it that the other version has not seen. */
+interface Side extends Version {
+  readonly news: readonly Event[]
+  /** The news that count as changes of the state. */
+  readonly changes: readonly Event[]
+}
+
+/**
+ * @param staysApart whether other versions conflict, so that changes of both sides need not merge
+ * @returns one version if they merge, and otherwise the two siblings
+ */
+export function mergePair(one: Version, other: Version, applied: Set<Rule>, staysApart: boolean): Version[] {
+  if (one.events.isSupersetOf(other.events)) return [one]
+  if (other.events.isSupersetOf(one.events)) return [other]
+  const [a, b] = [sideOf(one, other), sideOf(other, one)]
+  if (a.isDeleted && b.isDeleted) return [{ ...one, events: eventsOf([one, other]) }]
+  const haveEqualEnds = a.lastBeat === b.lastBeat && isDeepStrictEqual(a.timers, b.timers)
+  if (!a.isDeleted && !b.isDeleted && !haveEqualEnds && [...a.news, ...b.news].some(isFreshStart))
+    throw new Unpredicted('the timers or the lifetime of a separate object')
+  if (a.isDeleted) return [againstDeletion(a, b, applied)]
+  if (b.isDeleted) return [againstDeletion(b, a, applied)]
+  if ([a, b].some((side) => has(side, 'restore')) && [a, b].some(hasOnlyTicked))
+    throw new Unpredicted('a tick against a restore')
+  if (has(a, 'deletion') && !has(b, 'deletion') && !hasWritten(b)) return [one]
+  if (has(b, 'deletion') && !has(a, 'deletion') && !hasWritten(a)) return [other]
+  if (a.code.edition === b.code.edition) return mergeSides(a, b, applied, staysApart)
+  const setsCode = (side: Side) => has(side, 'upgrade') || has(side, 'restore')
+  if (setsCode(a) === setsCode(b)) {
+    applied.add('codes differ')
+    return siblings(a, b)
+  }
+  if ([...a.news, ...b.news].some(isFreshStart)) throw new Unpredicted('a deploy of a separate object')
+  return has(a, 'upgrade') ? catchUp(a, b, applied, staysApart) : catchUp(b, a, applied, staysApart)
+}
+
+function sideOf(own: Version, other: Version): Side {
+  const news = [...own.events.difference(other.events)]
+  // A creation or a restore sets the whole state, so what its side did before is no change any more.
+  const since = news.slice(Math.max(0, news.findLastIndex(isFreshStart)))
+  // A single deploy is no change of the state.
+  const deploy = since.findLast(({ kind }) => kind === 'upgrade')
+  return { ...own, news, changes: since.filter((event) => event.changed && event !== deploy) }
+}
+
+const isFreshStart = ({ kind }: Event) => kind === 'creation' || kind === 'restore'
+const has = ({ news }: Side, kind: Event['kind']) => news.some((event) => event.kind === kind)
+const hasWritten = ({ news }: Side) => news.some(({ kind }) => kind !== 'tick' && kind !== 'merge')
+const hasOnlyTicked = (side: Side) => side.changes.length > 0 && !hasWritten(side)
+const isUntouched = ({ changes }: Side) => changes.filter(({ changed }) => changed === 'rest').length === 1
+const touches = ({ news }: Side, name: TimerName) => news.some(({ touched }) => touched?.includes(name))
+const hasRun = ({ news }: Side) =>
+  news.findLast(({ touched, cause }) => touched?.includes('once') || cause.startsWith('once'))?.kind ===
+  'tick'
+const changesRest = ({ changes }: Side) => changes.some(({ changed }) => changed === 'rest')
+
+function againstDeletion(deleted: Side, other: Side, applied: Set<Rule>): Version {
+  applied.add(hasWritten(other) ? 'write survived a deletion' : 'deletion won')
+  return hasWritten(other) ? other : deleted
+}
+
+function catchUp(deployed: Side, missed: Side, applied: Set<Rule>, staysApart: boolean): Version[] {
+  if (missed.changes.length === 0) return [combine(deployed, missed, deployed, applied)]
+  const upgraded = upgrade(missed, deployed.code)
+  applied.add(upgraded ? 'missed deploy caught up' : 'upgrade threw')
+  return upgraded
+    ? mergeSides(deployed, sideOf(upgraded, deployed), applied, staysApart)
+    : siblings(deployed, missed)
+}
+
+function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): Version[] {
+  const [ofA = [], ofB = []] = [a, b].map(({ news }) =>
+    news.flatMap(({ stored, cause }) => (stored ? cause : []))
+  )
+  if (Math.max(ofA.length, ofB.length) > 1 && !isDeepStrictEqual(ofA, ofB))
+    throw new Unpredicted('two deploys on one side')
+  if (
+    a.code.isTyped &&
+    has(a, 'creation') &&
+    has(b, 'creation') &&
+    a.code.merge === 'none' &&
+    isUntouched(a) !== isUntouched(b)
+  )
+    throw new Unpredicted('two creations with crdt fields, and a write of one')
+  const isRestored = has(a, 'restore') || has(b, 'restore')
+  if (isRestored && hasWritten(a) && hasWritten(b)) applied.add('restore met a write')
+  if (isRestored && !a.code.isTyped && a.code.merge === 'none' && hasWritten(a) && hasWritten(b))
+    return siblings(a, b)
+  if (a.changes.length === 0 || b.changes.length === 0) {
+    if (a.changes.length + b.changes.length > 0) applied.add('one side changed the state')
+    return [combine(a, b, a.changes.length > 0 ? a : b, applied)]
+  }
+  const causesOf = ({ changes }: Side) =>
+    new Set(changes.filter(({ changed }) => changed === 'rest').map(({ cause }) => cause))
+  const isEqual = isDeepStrictEqual(a.rest, b.rest)
+  const isSame = isEqual && isDeepStrictEqual(causesOf(a), causesOf(b))
+  const isByTicks = (side: Side) =>
+    side.changes.every(({ kind, changed }) => kind === 'tick' || changed !== 'rest')
+  if (isEqual && !isSame && changesRest(a) && isByTicks(a) && isByTicks(b))
+    throw new Unpredicted('different ticks with equal results')
+  if (isSame && changesRest(a)) applied.add('same ticks counted as one')
+  if (isSame && !a.code.isTyped) return [combine(a, b, a, applied)]
+
+  const [storedByA, storedByB] = [a, b].map(({ news }) => news.findLast(({ stored }) => stored)?.stored)
+  const isExact = !storedByA || !storedByB || isDeepStrictEqual(storedByA, storedByB)
+  if (!isExact) applied.add('upgrade was not exact')
+  const isConflict = !isExact || (changesRest(a) && changesRest(b) && !isSame)
+  if (isConflict && a.code.merge === 'none') {
+    applied.add(isEqual ? 'conflict of equal results' : 'conflict')
+    return siblings(a, b)
+  }
+
+  if (staysApart && a.code.merge === 'none') return siblings(a, b)
+
+  if (a.lastBeat !== b.lastBeat) applied.add('longer lifetime applied')
+  const merged = {
+    ...combine(a, b, changesRest(b) ? b : a, applied),
+    fields: mergeFields(a.fields, b.fields),
+    lastBeat: Math.max(a.lastBeat, b.lastBeat)
+  }
+  if (a.code.merge !== 'none') {
+    applied.add('onMerge decided')
+    return [onMerge(merged, [a, b])]
+  }
+  applied.add(changesRest(a) || changesRest(b) ? 'fields merged beside a change' : 'fields merged by type')
+  return [merged]
+}
+
+/** Siblings keep their states, but the rules for timers and the lifetime apply to them too. */
+function siblings(a: Side, b: Side): Version[] {
+  if (!touches(a, 'repeat') && !touches(b, 'repeat') && a.timers.repeat !== b.timers.repeat)
+    throw new Unpredicted('a repeating timer that one sibling has run')
+  const writers = [a, b].filter(({ changes }) => changes.length > 0)
+  const lastBeat = Math.max(...(writers.length > 0 ? writers : [a, b]).map((side) => side.lastBeat))
+  const share = (own: Side, other: Side): Version => {
+    let { timers } = own
+    for (const name of TIMERS) {
+      const due = mergeTimer(a, b, name, new Set())
+      // Each sibling runs a one-shot timer for itself.
+      const isOwn = name === 'once' && (!touches(other, name) || touches(own, name) || hasRun(other))
+      if (!isOwn) timers = withTimer(timers, name, due)
+    }
+    return { ...own, timers, lastBeat }
+  }
+  return [share(a, b), share(b, a)]
+}
+
+/** The state of `kept`, with the timers and the events of both sides. */
+function combine(a: Side, b: Side, kept: Side, applied: Set<Rule>): Version {
+  let timers = {}
+  for (const name of TIMERS) timers = withTimer(timers, name, mergeTimer(a, b, name, applied))
+  return { ...kept, timers, events: eventsOf([a, b]) }
+}
+
+function mergeTimer(a: Side, b: Side, name: TimerName, applied: Set<Rule>): number | undefined {
+  const touching = [a, b].filter((side) => touches(side, name))
+  if (touching.length === 1 && !(name === 'once' && hasRun(touching[0]!))) return touching[0]!.timers[name]
+  const pending = [a, b].filter(({ timers }) => timers[name] !== undefined)
+  const dues = pending.map(({ timers }) => timers[name]!)
+  if (pending.length === 0) return undefined
+  if (touching.length === 2) applied.add(pending.length === 1 ? 'setting beat clearing' : 'both set a timer')
+  if (name === 'repeat') return Math.max(...dues)
+  if (touching.length === 2 || pending.length === 2) return Math.min(...dues)
+  const runsAgain = pending[0]!.changes.some(({ kind }) => kind === 'request')
+  applied.add(runsAgain ? 'timer ran again' : 'timer did not run again')
+  return runsAgain ? dues[0] : undefined
+}
