@@ -7,8 +7,8 @@ import { drawWorld, type World } from './histories.ts'
 /** A few histories that reach every outcome. If the generator changes, `npm run merges` names others. */
 export const SAMPLE = [
   drawWorld(1, [2, 4, 12, 16, 34, 44, 46]),
-  drawWorld(2, [41]),
-  drawWorld(3, [9]),
+  drawWorld(2, [0, 41]),
+  drawWorld(3, [9, 29]),
   drawWorld(4, [36])
 ]
 

@@ -125,10 +125,8 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
   const run = (version: Version) =>
     update(version, changes, now, { kind: 'request', cause: `step ${now.step}` })
   const last = live.at(-1)!
-  if (how === 'resolve') {
+  if (how === 'resolve' && live.every(({ code }) => code.edition === last.code.edition)) {
     const fields = live.map((version) => version.fields).reduce(mergeFields)
-    if (live.some(({ code }) => code.edition !== last.code.edition))
-      throw new Unpredicted('a context that resolves different code')
     const [once] = live.flatMap(({ timers }) => timers.once ?? []).sort((a, b) => a - b)
     const resolved = run({
       ...last,
@@ -138,17 +136,17 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
     })
     return resolved ? [resolved] : 'UNTYPED'
   }
-  if (live.some((version) => !run(version))) return 'UNTYPED'
-  const changed = run(last)!
-  if (live.length > 1 && how === 'ask') return 'CONFLICT'
+  const inSight = live.filter(({ isOutOfSight }) => !isOutOfSight)
+  if (inSight.some((version) => !run(version))) return 'UNTYPED'
+  const target = inSight.findLast((version) => run(version) !== version) ?? last
+  const changed = run(target)!
+  if (live.length > 1 && (how === 'ask' || (how === 'update' && last.code.isClass && changed === target)))
+    return 'CONFLICT'
   if (live.length > 1 && changes.some((one) => one.do === 'lifetime'))
     throw new Unpredicted('a lifetime that is set during a conflict')
-  const isIdle = changed.rest === last.rest && changed.fields === last.fields
-  if (live.length > 1 && isIdle && (last.code.isClass || changed === last))
-    throw new Unpredicted('a write during a conflict that changes no state')
   const touched = changes.flatMap((one) => ('name' in one ? one.name : []))
   return copy.map((version) => {
-    if (version === last) return changed
+    if (version === target) return changed
     // Siblings share the timers that a request sets or clears.
     let { timers } = version
     for (const name of touched) timers = withTimer(timers, name, changed.timers[name])

@@ -53,10 +53,9 @@ export function mergePair(one: Version, other: Version, applied: Set<Rule>, stay
     throw new Unpredicted('the timers or the lifetime of a separate object')
   if (a.isDeleted) return [againstDeletion(a, b, applied)]
   if (b.isDeleted) return [againstDeletion(b, a, applied)]
-  if ([a, b].some((side) => has(side, 'restore')) && [a, b].some(hasOnlyTicked))
-    throw new Unpredicted('a tick against a restore')
-  if (has(a, 'deletion') && !has(b, 'deletion') && !hasWritten(b)) return [one]
-  if (has(b, 'deletion') && !has(a, 'deletion') && !hasWritten(a)) return [other]
+  // A tick survives neither a deletion nor a restore.
+  if ((has(a, 'deletion') || has(a, 'restore')) && !hasWritten(b)) return [one]
+  if ((has(b, 'deletion') || has(b, 'restore')) && !hasWritten(a)) return [other]
   if (a.code.edition === b.code.edition) return mergeSides(a, b, applied, staysApart)
   const setsCode = (side: Side) => has(side, 'upgrade') || has(side, 'restore')
   if (setsCode(a) === setsCode(b)) {
@@ -73,14 +72,18 @@ function sideOf(own: Version, other: Version): Side {
   const since = news.slice(Math.max(0, news.findLastIndex(isFreshStart)))
   // A single deploy is no change of the state.
   const deploy = since.findLast(({ kind }) => kind === 'upgrade')
-  return { ...own, news, changes: since.filter((event) => event.changed && event !== deploy) }
+  const changes = since.filter((event) => event.changed && event !== deploy)
+  // With crdt fields, two creations give the other state the same initial value.
+  const isTwin =
+    own.code.isTyped && [...other.events.difference(own.events)].some(({ kind }) => kind === 'creation')
+  const [first] = changes
+  if (isTwin && first?.kind === 'creation') changes[0] = { ...first, changed: 'fields' }
+  return { ...own, news, changes }
 }
 
 const isFreshStart = ({ kind }: Event) => kind === 'creation' || kind === 'restore'
 const has = ({ news }: Side, kind: Event['kind']) => news.some((event) => event.kind === kind)
 const hasWritten = ({ news }: Side) => news.some(({ kind }) => kind !== 'tick' && kind !== 'merge')
-const hasOnlyTicked = (side: Side) => side.changes.length > 0 && !hasWritten(side)
-const isUntouched = ({ changes }: Side) => changes.filter(({ changed }) => changed === 'rest').length === 1
 const touches = ({ news }: Side, name: TimerName) => news.some(({ touched }) => touched?.includes(name))
 const hasRun = ({ news }: Side) =>
   news.findLast(({ touched, cause }) => touched?.includes('once') || cause.startsWith('once'))?.kind ===
@@ -98,7 +101,7 @@ function catchUp(deployed: Side, missed: Side, applied: Set<Rule>, staysApart: b
   applied.add(upgraded ? 'missed deploy caught up' : 'upgrade threw')
   return upgraded
     ? mergeSides(deployed, sideOf(upgraded, deployed), applied, staysApart)
-    : siblings(deployed, missed)
+    : siblings(deployed, { ...missed, isOutOfSight: true })
 }
 
 function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): Version[] {
@@ -107,14 +110,6 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
   )
   if (Math.max(ofA.length, ofB.length) > 1 && !isDeepStrictEqual(ofA, ofB))
     throw new Unpredicted('two deploys on one side')
-  if (
-    a.code.isTyped &&
-    has(a, 'creation') &&
-    has(b, 'creation') &&
-    a.code.merge === 'none' &&
-    isUntouched(a) !== isUntouched(b)
-  )
-    throw new Unpredicted('two creations with crdt fields, and a write of one')
   const isRestored = has(a, 'restore') || has(b, 'restore')
   if (isRestored && hasWritten(a) && hasWritten(b)) applied.add('restore met a write')
   if (isRestored && !a.code.isTyped && a.code.merge === 'none' && hasWritten(a) && hasWritten(b))
@@ -127,8 +122,8 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
     new Set(changes.filter(({ changed }) => changed === 'rest').map(({ cause }) => cause))
   const isEqual = isDeepStrictEqual(a.rest, b.rest)
   const isSame = isEqual && isDeepStrictEqual(causesOf(a), causesOf(b))
-  const isByTicks = (side: Side) =>
-    side.changes.every(({ kind, changed }) => kind === 'tick' || changed !== 'rest')
+  const isOpen = ({ kind, cause }: Event) => kind === 'tick' && (a.code.isTyped || cause.startsWith('repeat'))
+  const isByTicks = (side: Side) => side.changes.every((event) => event.changed !== 'rest' || isOpen(event))
   if (isEqual && !isSame && changesRest(a) && isByTicks(a) && isByTicks(b))
     throw new Unpredicted('different ticks with equal results')
   if (isSame && changesRest(a)) applied.add('same ticks counted as one')
@@ -145,7 +140,10 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
 
   if (staysApart && a.code.merge === 'none') return siblings(a, b)
 
-  if (a.lastBeat !== b.lastBeat) applied.add('longer lifetime applied')
+  // It counts only if the rule alone has kept the object alive.
+  const lasting = a.lastBeat > b.lastBeat ? a : b
+  if (a.lastBeat !== b.lastBeat && !lasting.rest.replication && a.code.merge !== 'strict')
+    applied.add('longer lifetime applied')
   const merged = {
     ...combine(a, b, changesRest(b) ? b : a, applied),
     fields: mergeFields(a.fields, b.fields),

@@ -28,6 +28,8 @@ export interface Event {
 export interface Version {
   readonly events: ReadonlySet<Event>
   readonly isDeleted: boolean
+  /** Its upgrade has thrown. */
+  readonly isOutOfSight?: boolean
   readonly code: Code
   readonly rest: Rest
   readonly fields: Fields
@@ -121,7 +123,7 @@ export function upgrade(old: Version, code: Code): Version | undefined {
   }
   const event = { kind: 'upgrade', cause: `edition ${code.edition}`, stored } as const
   return after(
-    { ...old, code, rest },
+    { ...old, code, rest, isOutOfSight: false },
     isDeepStrictEqual(rest, old.rest) ? event : { ...event, changed: 'rest' }
   )
 }
