@@ -42,7 +42,7 @@ describe('put over siblings: each decides for itself', () => {
       does: 'put z update',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → keep z', 'update y, incoming z, local {} → refuse'],
-      ends: 'respond 1 REFUSED'
+      ends: 'respond 1 CONFLICT'
     },
     {
       it: 'equal versions are asked once, and superseded together',

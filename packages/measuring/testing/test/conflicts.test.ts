@@ -11,7 +11,7 @@ const CONFLICT = { code: 'CONFLICT' }
 const counter = (more = '') => `export default {
   n: 0,
   onPut() { comet.setTimer('once', { after: '1h' }) },
-  onUpdate({ add, answers }) { this.n += add; if (answers) comet.answer(this.n) },
+  onUpdate({ add, answers, below = 999 }) { if (this.n >= below) return null; this.n += add; if (answers) comet.answer(this.n) },
   onTimer() { this.n += 100 },
   onGet() { return this.n },
   ${more}
@@ -137,13 +137,14 @@ describe('plain values', () => {
 })
 
 describe('during a conflict', () => {
-  test('updates go to the latest sibling, unless they answer', async () => {
+  test('updates go to the latest sibling, unless they answer or are refused', async () => {
     await using sides = await crossed(counter(), add)
     for (const node of [sides.left, sides.right, sides.left]) {
       await add(node, 10)
       await sides.network.advance('1s')
     }
     await assert.rejects(add(sides.right, { add: 5, answers: true }), CONFLICT)
+    await assert.rejects(add(sides.right, { add: 5, below: 10 }), CONFLICT)
     await assertConflict(sides, [1, 32])
   })
 

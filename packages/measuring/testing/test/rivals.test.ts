@@ -78,10 +78,10 @@ for (const [what, onUpdate] of Object.entries({
     assert.equal((await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length, 1)
   })
 
-test('a private cluster has no rivals: the null of any version refuses the whole put', async () => {
+test('a private cluster has no rivals: the null of any version fails the whole put', async () => {
   await using network = await createTestNetwork({ nodes: 6 })
   const home = await withRival(network, spy('return null'))
-  await assert.rejects(home.as('alice').put(KEY, { value: 'second', update: true }), { code: 'REFUSED' })
+  await assert.rejects(home.as('alice').put(KEY, { value: 'second', update: true }), { code: 'CONFLICT' })
 })
 
 test('on an open network, the same code with another owner is a rival too, and both still refuse everybody else', async () => {

@@ -13,10 +13,12 @@ import {
 } from '@halley/model'
 import { isCreator } from '../creator.ts'
 import { dotsOf, storedAs } from '../edits.ts'
+import type { Outcome } from '../invocation.ts'
 import { hasOwner, needsAdoption } from '../owners.ts'
 import { decidingVersions } from '../rivals.ts'
 import { type EventFacts, propertiesOf } from '../step.ts'
 import { deploys } from '../turn-request.ts'
+import { isTransient } from './class-upgrade.ts'
 import { mergedStateParts } from './crdt.ts'
 
 export const IN_CONFLICT: Failure = {
@@ -48,6 +50,13 @@ const STRANDED: Failure = {
 export function isInConflict(facts: EventFacts): boolean {
   if (facts.record.siblings.length < 2) return false
   return decidingVersions(facts).filter(({ code }) => code !== undefined).length > 1 || lacksWrite(facts)
+}
+
+/** Whether a handler has told its caller something of the state: it has replied, refused or thrown. */
+export function isAnswer(outcome: Outcome): boolean {
+  return outcome.ok
+    ? outcome.reply !== undefined || outcome.decision === 'refuse'
+    : !isTransient(outcome.failure)
 }
 
 /** The facts with one version in place of the conflicting ones, if they have the same code, and the update has seen them. */

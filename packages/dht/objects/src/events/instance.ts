@@ -34,7 +34,7 @@ import { hasSideEffects, type Succeeded } from '../invocation.ts'
 import { contextOnly, type EventFacts, invoke, nextStage, refused, type Step } from '../step.ts'
 import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
-import { IN_CONFLICT, isInConflict } from './conflict.ts'
+import { IN_CONFLICT, isAnswer, isInConflict } from './conflict.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { getStep } from './get.ts'
 import { afterMerge, storeMergedStep } from './merge.ts'
@@ -188,18 +188,9 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   // The mode `upgrade` has no method to run. It only stores what the earlier stages have made, upgraded or merged.
   if (mode === 'upgrade') return storeMergedStep(facts)
   const step = getStep(facts)
-  return step.do !== 'invoke' && isInConflict(facts) && hasAnswered(facts)
-    ? { do: 'fail', failure: IN_CONFLICT }
-    : step
-}
-
-/** Whether the method has done anything but change the state: it has returned a value, thrown, or only read. */
-function hasAnswered({ outcomes }: CallFacts): boolean {
-  if (outcomes.some((one) => !one.ok && isTransient(one.failure))) return false
-  return (
-    outcomes.some((one) => !one.ok || one.reply !== undefined) ||
-    !outcomes.some((one) => one.ok && hasSideEffects(one))
-  )
+  if (step.do === 'invoke' || !isInConflict(facts)) return step
+  const hasOnlyRead = outcomes.every((one) => one.ok && !hasSideEffects(one))
+  return hasOnlyRead || outcomes.some(isAnswer) ? { do: 'fail', failure: IN_CONFLICT } : step
 }
 
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */

@@ -23,9 +23,9 @@ import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { asCreated, creationRefusal } from '../owners.ts'
 import { decidingVersions, hasRivals, ignoredRefusers } from '../rivals.ts'
 import { type EventFacts, handles, invoke, localAfter, refused, type Step } from '../step.ts'
-import { IN_CONFLICT, isInConflict, withResolution } from './conflict.ts'
+import { IN_CONFLICT, isAnswer, isInConflict, withResolution } from './conflict.ts'
 import { stateParts } from './crdt.ts'
-import { answerOf, codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
+import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
 import { editsOfUpdate, supersededByValue } from './put-edits.ts'
 import { initialOf, repeatedPutStep } from './repeated-put.ts'
 
@@ -74,6 +74,7 @@ function updateStep(given: EventFacts<PutRequest>): Step {
   if (request.expiresAt !== undefined) return { do: 'fail', failure: LIFETIME_OF_UPDATE }
 
   const facts = hasRivals(given) ? ignoringRefusalsOfRivals(given, withOnUpdate) : given
+  if (isInConflict(facts) && facts.outcomes.some(isAnswer)) return { do: 'fail', failure: IN_CONFLICT }
   for (const outcome of facts.outcomes) {
     if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
     if (outcome.decision === 'refuse') return refused('onUpdate')
@@ -84,8 +85,6 @@ function updateStep(given: EventFacts<PutRequest>): Step {
       ...stateParts(facts.key, next),
       incoming: plainValue(request)
     })
-  if (isInConflict(facts) && answerOf(facts.outcomes).value !== undefined)
-    return { do: 'fail', failure: IN_CONFLICT }
   const runs = withOnUpdate.map((version, at) => ({ version, outcome: facts.outcomes[at] as Succeeded }))
   return commitPut(facts, editsOfUpdate(facts, runs))
 }
