@@ -1,7 +1,7 @@
 // The identity of a node: an Ed25519 key pair. Its public key is the node's peer id. The private key is stored in a file, in libp2p's
 // protobuf encoding.
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto'
-import { link, mkdir, readFile, unlink, writeFile } from 'node:fs/promises'
+import { link, mkdir, readFile, rm, unlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { ErrorDetails } from '@halley/model'
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
@@ -66,8 +66,15 @@ async function readIdentity(path: string): Promise<Identity | undefined> {
  */
 export async function saveIdentity(path: string, identity: Identity, hardLink = link): Promise<boolean> {
   const draft = `${path}.${randomBytes(6).toString('hex')}`
-  const create = (file: string) =>
-    writeFile(file, identity.privateKey, { mode: 0o600, flush: true, flag: 'wx' })
+  const create = async (file: string): Promise<void> => {
+    try {
+      await writeFile(file, identity.privateKey, { mode: 0o600, flush: true, flag: 'wx' })
+    } catch (error) {
+      // A part of a key would keep the node from starting, even when the disk has room again.
+      if ((error as NodeJS.ErrnoException).syscall !== 'open') await rm(file, { force: true })
+      throw error
+    }
+  }
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 })
     await create(draft)

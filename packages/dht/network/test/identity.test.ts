@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import fs, { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -50,6 +51,27 @@ describe('identity', () => {
     assert.deepEqual(
       (await readdir(folder)).filter((name) => name.startsWith('exfat')),
       ['exfat']
+    )
+  })
+
+  it('leaves no part of a key on a full disk', async (t) => {
+    const path = join(folder, 'full')
+    const full = (syscall: string) => Object.assign(new Error('no space'), { code: 'ENOSPC', syscall })
+    const write = fs.writeFile
+    const mocked = t.mock.method(fs, 'writeFile', async (file: string, key: Uint8Array) => {
+      await write(file, file === path ? key.subarray(0, 10) : key)
+      if (file === path) throw full('write')
+    })
+    syncBuiltinESMExports()
+    t.after(() => {
+      mocked.mock.restore()
+      syncBuiltinESMExports()
+    })
+    const saving = saveIdentity(path, await createIdentity(), () => Promise.reject(full('link')))
+    await assert.rejects(saving, withCode('IDENTITY_FILE'))
+    assert.deepEqual(
+      (await readdir(folder)).filter((name) => name.startsWith('full')),
+      []
     )
   })
 

@@ -13,7 +13,7 @@
 // The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
 // renamed is removed at the next start.
 
-import { renameSync, statfsSync, writeFileSync } from 'node:fs'
+import { existsSync, renameSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
 import { draftOf, PRIVATE_FILE, type Rename, removeFile, removeHidden, renameFile } from './folder/files.ts'
@@ -180,8 +180,13 @@ export class Compaction {
   /** Renames the complete copy over the old file. That is durable when the folder is synced. */
   rename(rename: Rename = renameSync): void {
     const draft = draftOf(this.#file)
-    rename(`${draft}-lock`, `${this.#file}-lock`)
-    rename(draft, this.#file)
+    try {
+      rename(`${draft}-lock`, `${this.#file}-lock`)
+      rename(draft, this.#file)
+    } catch (error) {
+      // A rename may fail and take effect all the same. Commits to the old file would then be lost.
+      if (existsSync(draft)) throw refused(`its copy cannot be renamed: ${messageOf(error)}`)
+    }
   }
 
   /** Removes a copy that was not renamed. */

@@ -83,7 +83,8 @@ export interface Storage {
 
   /**
    * Applies all changes or none. Of two changes to one key the later one wins. Resolves when the changes are durable. Rejects with a
-   * StorageError, and then none of them was made.
+   * StorageError, and then none of them was made. The exception is a disk that stores the changes, reports an error, and then cannot be made to
+   * drop them: after WRITE_FAILED a restart may find them. They never replace a later write.
    *
    * Concurrent calls share one sync of the disk, and are applied in the order of the calls. The bytes are copied before the call returns.
    */

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { LOG_BLOCK_BYTES, LOG_FRAME_MAX_BYTES, LOG_SEGMENT_BYTES } from '../src/limits.ts'
 import { openLmdbEngine } from '../src/lmdb/engine.ts'
+import { readSalt } from '../src/log/file.ts'
+import { frameLength, readFrame, writeFrame } from '../src/log/frame.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { asKilled, logOf, withLog } from './logs.ts'
 import { bytes, put, remove, scanned, text, withFolder } from './words.ts'
@@ -116,6 +118,32 @@ describe('the log', () => {
       assert.equal(scanned(again, 'record'), 'great k l')
       await again.close()
     }))
+})
+
+describe('a failed frame that an earlier release has left in the log', () => {
+  for (const isRepeated of [false, true])
+    it(`is not replayed${isRepeated ? ', also if the next frame has its number' : ''}`, () =>
+      inFolder(async (folder) => {
+        const storage = await withLog(await openLmdbStorage({ folder }), folder)
+        await storage.write([put('k', 'in the last frame')])
+        // As after a failed append: a checkpoint, and then a commit without the log.
+        await storage.write([put('k', 'newer'), put('great', 'x'.repeat(LOG_FRAME_MAX_BYTES))])
+        if (isRepeated) await storage.write([put('k', 'newest')])
+        const left = asKilled(folder, 'stale')
+        await storage.close()
+
+        const [log, salt] = [readFileSync(logOf(left)), readSalt(logOf(left))!]
+        const last = frameOf(log, 'in the last frame')
+        const sequence = readFrame(log, last, salt)!.sequence + 1
+        const failed = [remove('k')]
+        writeFrame(log.subarray(last + LOG_BLOCK_BYTES), frameLength(failed), salt, sequence, failed)
+        writeFileSync(logOf(left), log)
+
+        const again = await openLmdbStorage({ folder: left })
+        const value = text(again.read('record', bytes('k')))
+        await again.close()
+        assert.equal(value, isRepeated ? 'newest' : 'newer')
+      }))
 })
 
 describe('a log that is damaged', () => {

@@ -170,9 +170,12 @@ export class SpaceReserve {
     this.#measured = undefined
   }
 
-  /** Truncates the tail. On a full disk it is kept, because the space might be gone at the next start. The database must be closed already. */
-  async close(extent: DatabaseSize): Promise<void> {
-    const end = (extent.lastPage + 1) * this.#pageBytes
+  /**
+   * Truncates the tail, if the size of the database is known. On a full disk it is kept, because the
+   * space might be gone at the next start. The database must be closed already.
+   */
+  async close(extent: DatabaseSize | undefined): Promise<void> {
+    const end = extent === undefined ? Number.POSITIVE_INFINITY : (extent.lastPage + 1) * this.#pageBytes
     if (!this.#isCapped && (await this.handle.stat()).size > end) await this.handle.truncate(end)
     await this.handle.close()
   }

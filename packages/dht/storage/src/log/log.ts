@@ -36,7 +36,7 @@ export class Log {
 
   /**
    * Appends a frame. Resolves when it is durable; the caller must wait for that before the next call. If it rejects, with the system's
-   * error, the next frame overwrites this one and gets the same number.
+   * error, the disk may have the frame, and the caller must end the log.
    * @param length the length of the frame, from `frameLength`
    */
   async append(changes: readonly Change[], length: number): Promise<void> {
@@ -44,8 +44,15 @@ export class Log {
     if (this.#buffer.length < blocks) this.#buffer = Buffer.alloc(2 * blocks)
     writeFrame(this.#buffer, length, this.salt, this.last + 1, changes)
     const start = LOG_BLOCK_BYTES + this.#segment * LOG_SEGMENT_BYTES + this.#at
-    // Only whole blocks are written. To write a part of one, the system would have to read the rest first.
-    await this.#file.write(this.#buffer.subarray(0, blocks), start)
+    try {
+      // Only whole blocks are written. To write a part of one, the system would have to read the rest first.
+      await this.#file.write(this.#buffer.subarray(0, blocks), start)
+    } catch (error) {
+      // Erases the frame, in case the database fails too and cannot end the log. A disk that has
+      // stored the frame despite its error probably does the same with the zeros.
+      await Promise.allSettled([this.#file.write(new Uint8Array(LOG_BLOCK_BYTES), start)])
+      throw error
+    }
     this.#at += blocks
     this.last++
   }
@@ -64,18 +71,22 @@ export class Log {
 /** The frames with a higher number than `applied`, in order. */
 export function framesAfter(segments: readonly Buffer[], salt: Uint8Array, applied: number): Frame[] {
   return segments
-    .flatMap((segment) => framesOf(segment, salt))
-    .filter(({ sequence }) => sequence > applied)
+    .flatMap((segment) => framesOf(segment, salt, applied))
     .sort((a, b) => a.sequence - b.sequence)
 }
 
-/** All complete frames in a segment, also obsolete ones. */
-function framesOf(segment: Buffer, salt: Uint8Array): Frame[] {
+/**
+ * The complete frames of a segment that the database lacks. A checkpoint takes a whole segment, so
+ * the frame after `applied` begins one. Elsewhere that number belongs to a failed append, which
+ * releases up to 0.9.0 left in the log.
+ */
+function framesOf(segment: Buffer, salt: Uint8Array, applied: number): Frame[] {
   const frames: Frame[] = []
   let at = 0
   while (at < segment.length) {
     const frame = readFrame(segment, at, salt)
-    if (frame !== undefined) frames.push(frame)
+    const lowest = at === 0 ? applied + 1 : applied + 2
+    if (frame !== undefined && frame.sequence >= lowest) frames.push(frame)
     at += Math.ceil((frame?.length ?? 1) / LOG_BLOCK_BYTES) * LOG_BLOCK_BYTES
   }
   return frames

@@ -13,10 +13,15 @@
 //
 // Full log. If both segments are full, a commit waits for the checkpoint. Then writers wait as well, in a queue of limited size.
 //
-// Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. It is unknown what the disk has
-// really stored, but all acknowledged changes are in the log and in memory. `recover` writes them to the database, and ends the log: it may
-// contain the frame of a commit that was reported as failed. Commits then continue as in a new folder. Such a commit can reappear only if
-// the process ends before the recovery.
+// Failed append. The disk may have the frame all the same, and a restart would replay it over later
+// commits. So the log ends before the commit is answered: the database gets the pending changes, and
+// notes that the log is closed. That takes no write to the log, and its room is reserved. If the
+// disk was only full, the commit then goes to the database.
+//
+// Failed disk. After any other failure of an append, and if a checkpoint or the end of a log fails,
+// nothing is written until `recover` succeeds. All acknowledged changes are in the log and in
+// memory. `recover` writes them to the database, and ends the log. Commits then continue as in a
+// new folder.
 
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -128,6 +133,8 @@ class LoggedEngine implements Engine {
     try {
       await log.append(changes, length)
     } catch (error) {
+      await this.#flush()
+      await this.#endLog()
       if (isDiskFull(error)) return false
       throw this.#failed(error)
     }
@@ -203,8 +210,9 @@ class LoggedEngine implements Engine {
 
   #failed(error: unknown): StorageError {
     const message = `cannot write to the log ${this.#file}, or from it to the database: ${messageOf(error)}`
-    this.#broken ??=
-      error instanceof StorageError ? error : new StorageError('WRITE_FAILED', message, {}, error)
+    // Never DISK_FULL, after which nobody would call `recover`.
+    const isWriteFailed = error instanceof StorageError && error.code === 'WRITE_FAILED'
+    this.#broken ??= isWriteFailed ? error : new StorageError('WRITE_FAILED', message, {}, error)
     return this.#broken
   }
 
@@ -245,11 +253,16 @@ class LoggedEngine implements Engine {
   /** Removes the log, because the database has everything. Later commits begin a new one. */
   async #endLog(): Promise<void> {
     await this.#creatingLog
-    await closeLog(this.#base)
-    const ended = this.#log
-    this.#log = undefined
-    await ended?.close()
-    for (const name of [this.#file, draftOf(this.#file)]) await removeFile(name)
+    try {
+      await closeLog(this.#base)
+      const ended = this.#log
+      this.#log = undefined
+      await ended?.close()
+      for (const name of [this.#file, draftOf(this.#file)]) await removeFile(name)
+    } catch (error) {
+      // It is unknown whether a restart would replay this log, so no commit may follow.
+      throw this.#failed(error)
+    }
     this.#creatingLog = undefined
     this.#draftSalt = undefined
     this.#commits = 0
@@ -294,9 +307,10 @@ class LoggedEngine implements Engine {
         try {
           // Without this, a power cut could bring the old file back, without the commits that follow.
           syncFolder(dirname(this.#file))
-          await old.close()
         } catch (error) {
           throw this.#failed(error)
+        } finally {
+          await old.close()
         }
       })
     } finally {
