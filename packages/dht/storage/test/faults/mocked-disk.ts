@@ -34,7 +34,8 @@ export async function mockedDisk(): Promise<Disk & Disposable> {
       plan.isDue = false
       return failure
     }
-    if (lasts === 'disk') return failure
+    // LMDB gives up at its first error, before it writes the page that makes a commit count.
+    if (lasts === 'disk') return file === 'halley.mdb' ? 'fails before' : failure
     return lasts === 'file' && file === plan.hit ? 'fails before' : 'works'
   }
 
