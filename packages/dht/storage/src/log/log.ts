@@ -78,7 +78,7 @@ export function framesAfter(segments: readonly Buffer[], salt: Uint8Array, appli
 /**
  * The complete frames of a segment that the database lacks. A checkpoint takes a whole segment, so
  * the frame after `applied` begins one. Elsewhere that number belongs to a failed append, which
- * releases up to 0.9.0 left in the log.
+ * a stored log may still have.
  */
 function framesOf(segment: Buffer, salt: Uint8Array, applied: number): Frame[] {
   const frames: Frame[] = []
