@@ -25,6 +25,9 @@ export function svgText({ name, attributes, children }: SvgElement): string {
   return `<${name}${written}>${inner.join('')}</${name}>`
 }
 
+/** Text for HTML, SVG or XML. Control characters are replaced, since XML allows them in no form. */
 export function escaped(text: string): string {
-  return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
+  return text
+    .replace(/[[\p{Cc}\p{Noncharacter_Code_Point}]--[\t\n\r]]/gv, '\uFFFD')
+    .replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 }

@@ -51,6 +51,12 @@ test('one seed decides nothing, and seeds that agree decide exactly', () => {
   assert.equal(verdictOf('hops.mean', 'below 3', [undefined, undefined]).outcome, 'missed')
 })
 
+test('the report escapes the names of settings', () => {
+  const study = studyOf('lookups', 'below 9', [1])
+  const variants = study.variants.map((one) => ({ ...one, settings: { ...one.settings, '<img>': 1 } }))
+  assert.match(reportOf({ ...study, variants }, []), /<td>&#60;img&#62;<\/td>/)
+})
+
 test('the report says if a run has measured nothing', () => {
   const reportFor = (lookups: number[]) => reportOf(studyOf('lookups', 'below 9', lookups), [])
   assert.match(reportFor([5, 0]), /no node was online/)

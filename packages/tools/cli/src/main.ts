@@ -1,7 +1,7 @@
 // The entry point of the process: it passes the arguments to `run`, and ends with the exit code that `run` returns.
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
-import { processTerminal } from '@halley/cli-kit'
+import { guardConsole, processTerminal } from '@halley/cli-kit'
 import { run } from './program.ts'
 
 // A pipe whose reader has ended, as in `halley peers | head -1`, is not a failure, and does not stop a node. Nor is a terminal that was
@@ -20,6 +20,7 @@ if (mayBeReplaced && !isUtf8(readFileSync('/proc/self/cmdline'))) {
   process.exit(2)
 }
 
+guardConsole()
 const code = await run(process.argv.slice(2), processTerminal())
 // The process ends even if something is still open, such as an idle socket. Otherwise the shell would wait for it.
 process.stdout.write('', () => process.exit(code))

@@ -10,6 +10,7 @@ import {
   clientVariableFaults,
   ENVIRONMENT,
   explain,
+  guarded,
   isFromMethod,
   type Terminal
 } from '@halley/cli-kit'
@@ -60,18 +61,20 @@ import { addDelete, addPut, addSet } from './commands/write.ts'
  * Runs one command. Nothing thrown leaves this function.
  * @param typed the arguments, without the name of the program: `['get', 'greeting']`
  */
-export async function run(typed: readonly string[], terminal: Terminal): Promise<number> {
+export async function run(typed: readonly string[], output: Terminal): Promise<number> {
   // In a shell script with Windows line ends, the last word of each line ends with a carriage return. It is removed, except from a text
   // that is to be signed, which may contain one.
   const last = typed.at(-2) === '--text' ? undefined : typed.length - 1
   const args = typed.map((arg, at) => (at === last ? arg.replace(/\r$/, '') : arg))
+  const isJson = args.includes('--json')
+  const terminal = guarded(output, isJson)
   try {
     await createProgram(terminal, args).parseAsync([...args], { from: 'user' })
     return 0
   } catch (error) {
     // Commander has already printed the error or the help.
     if (error instanceof CommanderError) return HELP.has(error.code) ? 0 : 2
-    terminal.err(explain(error, args.includes('--json')))
+    terminal.err(explain(error, isJson))
     return isFromMethod(error) ? 3 : 1
   }
 }

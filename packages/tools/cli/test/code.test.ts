@@ -1,10 +1,13 @@
 // What an author asks about an object's code: pins, sources.
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { promisify } from 'node:util'
 import { startGateway } from '@halley/gateway'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
+import { LAUNCHER } from '../../../../test/support/program.ts'
 import { FakeNode } from '../../../interfaces/gateway/test/fake-node.ts'
 import { captured, lastRequest } from './captured.ts'
 
@@ -57,6 +60,27 @@ test('source prints only the code of a single version, so that it can be saved',
   })
 })
 
+test('source writes the code to a pipe unchanged', async (t) => {
+  const node = new FakeNode()
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const source = '// \u200f\u001b\r\nexport default {}\r\n\r\n '
+  node.sourcing = async () => [{ version: 'a:1', hash: PIN, source }]
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    LAUNCHER,
+    'source',
+    'k',
+    '--node',
+    gateway.url
+  ])
+  assert.equal(stdout, source)
+})
+
+test('a command that prints a key need not escape it', async (t) => {
+  const { ask } = await served(t)
+  assert.match((await ask('delete', 'k\u009b2J\u202e')).out, /^deleted k\\u009b2J\\u202e\n/)
+})
+
 test('source names each of several versions, and prints no control characters', async (t) => {
   const { node, ask } = await served(t)
   node.sourcing = async () => [
@@ -66,7 +90,7 @@ test('source names each of several versions, and prints no control characters', 
   const { out } = await ask('source', 'k')
   assert.equal(
     out,
-    `// version a:1, sha256 ${PIN}\n// \\u{1b}[2J\\u{202e}\n// version b:1, sha256 ${PIN}\n// b`
+    `// version a:1, sha256 ${PIN}\n// \\u001b[2J\\u202e\n// version b:1, sha256 ${PIN}\n// b`
   )
 })
 

@@ -47,7 +47,7 @@ test('keys sends the prefix as it was typed, and prints no control characters', 
   const run = await served(t, ['100% & a+b=\u202e1', '100% & a b=2', 'é?#/..'])
   assert.match(
     (await run('100% & a+b')).out,
-    / {2}100% & a\+b=\\u\{202e\}1\n.* 1 object whose keys begin with "100% & a\+b"$/
+    / {2}100% & a\+b=\\u202e1\n.* 1 object whose keys begin with "100% & a\+b"$/
   )
   assert.match((await run('é?#/..')).out, / {2}é\?#\/\.\.\n/)
   assert.equal((await run('none')).out, 'this node has no copies of objects whose keys begin with "none"')

@@ -29,7 +29,7 @@ test('lines of several nodes are printed in order of time, without control chara
   assert.deepEqual(out.split('\n'), [
     '1970-01-01T00:00:00.001Z nodeA get    one',
     '1970-01-01T00:00:00.002Z nodeA timer  two',
-    '1970-01-01T00:00:00.003Z nodeA get    failed: three\\u{1b}[2J\\nhalley: four'
+    '1970-01-01T00:00:00.003Z nodeA get    failed: three\\u001b[2J\\nhalley: four'
   ])
 })
 

@@ -194,10 +194,10 @@ test('what an object logs or throws is printed without control characters', asyn
     "export default { onGet ({ payload }) { comet.log('\\u001b[2J'); if (payload) throw new Error('\\u001b[31m'); return '\\u009b31m' } }"
   )
   const { out } = await captured('try', file)
-  assert.match(out, /log \\u\{1b\}\[2J/)
-  assert.match(out, /reply +"\\u\{9b\}31m"/)
+  assert.match(out, /log \\u001b\[2J/)
+  assert.match(out, /reply +"\\u009b31m"/)
   const { err } = await captured('try', file, '--payload', 'true')
-  assert.match(err, /onGet threw Error: \\u\{1b\}\[31m/)
+  assert.match(err, /onGet threw Error: \\u001b\[31m/)
 })
 
 test('try names the limit that binds first, and takes the limits of a node', async (t) => {

@@ -22,21 +22,18 @@ export function* graphOf(census: Census): Generator<string> {
   for (const node of census.values()) {
     const data = ATTRIBUTES.map(([name, , of]) => {
       const value = of(node)
-      return value === undefined ? '' : `<data key="${name}">${textOf(String(value))}</data>`
+      return value === undefined ? '' : `<data key="${name}">${escaped(String(value))}</data>`
     })
-    yield `<node id="${node.id}">${data.join('')}</node>\n`
+    yield `<node id="${escaped(node.id)}">${data.join('')}</node>\n`
   }
   // Without the nodes beyond the crawl's limit, the tables that name them would look smaller than they are.
   const named = new Set(census.values().flatMap(({ answer }) => answer?.neighbors ?? []))
   for (const id of named)
     if (!census.has(id))
-      yield `<node id="${id}"><data key="state">unknown</data><data key="outcome">STOPPED</data></node>\n`
+      yield `<node id="${escaped(id)}"><data key="state">unknown</data><data key="outcome">STOPPED</data></node>\n`
   for (const { id, answer } of census.values())
-    yield (answer?.neighbors ?? []).map((other) => `<edge source="${id}" target="${other}"/>\n`).join('')
+    yield (answer?.neighbors ?? [])
+      .map((other) => `<edge source="${escaped(id)}" target="${escaped(other)}"/>\n`)
+      .join('')
   yield '</graph>\n</graphml>\n'
-}
-
-/** Strangers choose their agent and addresses, and XML allows control characters in no form. */
-function textOf(text: string): string {
-  return escaped(text.replace(/[\p{Cc}\p{Noncharacter_Code_Point}]/gu, '\uFFFD'))
 }

@@ -1,7 +1,6 @@
 // The parts of a report that count a crawl's nodes and their software. Strangers choose their agent strings, so those are cleaned here.
-import { escaped } from '@halley/drawing'
 import { shown } from '../results/metrics.ts'
-import { section, table } from '../results/report.ts'
+import { marked, section, table } from '../results/report.ts'
 import { sum } from '../results/statistics.ts'
 import { type Agents, agentsIn, type Census, frequencies } from './census.ts'
 
@@ -26,7 +25,7 @@ export function softwareSection(agents: Agents, note: string): string {
   const rest = agents.slice(MAX_ROWS)
   const others = [`${rest.length} others`, sum(rest.map(([, nodes]) => nodes))] as const
   const rows = [...agents.slice(0, MAX_ROWS), ...(rest.length > 0 ? [others] : [])].map(([agent, nodes]) => [
-    `<span class="long">${escaped(plainAgent(agent))}</span>`,
+    marked('span', plainAgent(agent), 'long'),
     String(nodes),
     shown('success', nodes / all)
   ])
@@ -34,12 +33,7 @@ export function softwareSection(agents: Agents, note: string): string {
 }
 
 /** One line of limited length, without the characters that XML refuses, or that turn the text around it. */
-function plainAgent(agent: string, length = MAX_CHARACTERS): string {
+export function plainAgent(agent: string, length = MAX_CHARACTERS): string {
   const cut = agent.length > length ? `${agent.slice(0, length)}…` : agent
   return cut.replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}\p{Noncharacter_Code_Point}]/gu, '\uFFFD')
-}
-
-/** The same for CSV, where a spreadsheet must not take it for a formula. */
-export function agentCell(agent: string, length?: number): string {
-  return plainAgent(agent, length).replace(/^(?=\s*[=+@-])/, "'")
 }

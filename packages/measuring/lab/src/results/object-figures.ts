@@ -6,7 +6,7 @@ import type { Cell, ObjectRow } from '../rows.ts'
 import type { Axis } from './axes.ts'
 import { axisLabel, fieldLabel, metricLabel } from './labels.ts'
 import { parts, percentileOf, unitFor } from './metrics.ts'
-import { cellAt, columnNames, inert, numbersOf, rowsOf } from './objects.ts'
+import { cellAt, cellText, columnNames, numbersOf, rowsOf } from './objects.ts'
 import type { Expected, Figure, Point } from './plot.ts'
 import { mean } from './statistics.ts'
 import type { Variant } from './summary.ts'
@@ -153,18 +153,18 @@ function numericAxis(cells: readonly number[], column: string, labels: Labels): 
 }
 
 function namedAxis(cells: readonly Cell[], label: string): Placed {
-  const byCount = [...Map.groupBy(cells, inert)].sort(([, one], [, other]) => other.length - one.length)
+  const byCount = [...Map.groupBy(cells, cellText)].sort(([, one], [, other]) => other.length - one.length)
   const places = new Map(byCount.slice(0, MAX_NAMES).map(([text], at) => [text, at]))
   // Node ids differ at their ends.
   const names = [...places.keys()].map((text) =>
     (text.length > NAME_LENGTH
       ? `${text.slice(0, NAME_LENGTH / 2)}…${text.slice(-NAME_LENGTH / 2)}`
       : text
-    ).replace(/\p{C}/gu, ' ')
+    ).replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}]/gu, ' ')
   )
   return {
     axis: { label, names: byCount.length > MAX_NAMES ? [...names, 'all others'] : names },
-    placeOf: (cell) => places.get(inert(cell)) ?? MAX_NAMES
+    placeOf: (cell) => places.get(cellText(cell)) ?? MAX_NAMES
   }
 }
 

@@ -91,24 +91,23 @@ export function objectTables(variants: readonly Variant[]): [file: string, conte
   )
   if (runs.length === 0) return []
   const failures = runs.flatMap(({ run, failures }) =>
-    failures.map((one) => [...run, ...OF_FAILURES.map((name) => inert(one[name]))])
+    failures.map((one) => [...run, ...OF_FAILURES.map((name) => cellText(one[name]))])
   )
   const tables: [string, string][] = [
     ['failures.csv', tableOf([['variant', 'seed', ...OF_FAILURES], ...failures])]
   ]
   if (runs.every(({ collected }) => collected === undefined)) return tables
   const [added, own] = [['variant', 'seed', ...OF_THE_LAB], columnNames(variants)]
-  const head = [...added, ...own.map((name) => (added.includes(name) ? `rows.${name}` : inert(name)))]
+  const head = [...added, ...own.map((name) => (added.includes(name) ? `rows.${name}` : name))]
   const rows = runs.flatMap(({ run, rows }) =>
     rows.map(({ object, collectedMs, cells }) => {
       const filled = new Map(Object.entries(cells))
-      return [...run, object, collectedMs, ...own.map((name) => inert(filled.get(name) ?? null))]
+      return [...run, object, collectedMs, ...own.map((name) => cellText(filled.get(name) ?? null))]
     })
   )
   return [['rows.csv', tableOf([head, ...rows])], ...tables]
 }
 
-/** A cell as text. An apostrophe keeps a spreadsheet from running an object's text as a formula. */
-export function inert(cell: Cell): string {
-  return typeof cell === 'string' && /^[=+\-@\t\r]/.test(cell) ? `'${cell}` : String(cell ?? '')
+export function cellText(cell: Cell): string {
+  return String(cell ?? '')
 }

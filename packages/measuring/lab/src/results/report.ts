@@ -1,6 +1,6 @@
 // Writes an experiment's report.html: one self-contained HTML page that works offline, in light and dark mode, and in print. The plots need
 // no script.
-import { escaped } from '@halley/drawing'
+import { element, escaped, svgText } from '@halley/drawing'
 import { originOf } from '../experiment/expectations.ts'
 import { meansOf } from './figures.ts'
 import { flatSettings } from './manifest.ts'
@@ -103,8 +103,8 @@ function expectations(study: Study): string {
     ]
     const advice = seedsAdvice(verdict)
     return [
-      ...cells.map(escaped),
-      `<b class="${outcome}">${SIGNS[outcome]} ${outcome}</b>${advice && `: ${advice}`}`
+      ...cells,
+      { html: marked('b', `${SIGNS[outcome]} ${outcome}`, outcome).html + escaped(advice && `: ${advice}`) }
     ]
   })
   if (rows.length === 0) return ''
@@ -124,7 +124,7 @@ function results(variants: readonly Variant[], columns: readonly string[]): stri
   return table(
     ['variant', ...columns],
     variants.map((variant) => [
-      escaped(variant.name),
+      variant.name,
       ...columns.map((metric) => {
         const found = estimateOf(variant, metric)
         return found === undefined ? '–' : shown(metric, found.mean, found.within)
@@ -141,12 +141,12 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
   )
   const beyond = significant(cells.flat().filter((one) => one !== undefined))
   const rows = others.map(({ name }, row) => [
-    escaped(name),
+    name,
     ...columns.map((metric, column) => {
       const found = cells[row]?.[column]
       if (found === undefined) return '–'
       const text = shownDifference(metric, found)
-      return beyond.has(found) ? `<b>${text}</b>` : `<span class="chance">${text}</span>`
+      return beyond.has(found) ? marked('b', text) : marked('span', text, 'chance')
     })
   ])
   return section(
@@ -182,7 +182,7 @@ function percentiles(variants: readonly Variant[]): string {
     if (curves.length === 0) return []
     const at = (share: number) =>
       mean(curves.map((curve) => curve[Math.round(share * (curve.length - 1))] as number))
-    return [[escaped(name), ...PERCENTILES.map((one) => shown('latency', at(one / 100)).replace(' ms', ''))]]
+    return [[name, ...PERCENTILES.map((one) => shown('latency', at(one / 100)).replace(' ms', ''))]]
   })
   return rows.length === 0 ? '' : table(['variant', ...PERCENTILES.map((one) => `p${one}`)], rows)
 }
@@ -193,8 +193,8 @@ function settings(variants: readonly Variant[]): string {
   const paths = [...new Set(all.flatMap((one) => [...one.keys()]))]
   const rows = paths.flatMap((path) => {
     const values = all.map((one) => one.get(path) ?? '–')
-    if (values.every((value) => value === values[0])) return [[path, 'all', escaped(values[0] ?? '')]]
-    return variants.map(({ name }, at) => [path, escaped(name), escaped(values[at] ?? '')])
+    if (values.every((value) => value === values[0])) return [[path, 'all', values[0] ?? '']]
+    return variants.map(({ name }, at) => [path, name, values[at] ?? ''])
   })
   return `${table(['field', 'variant', 'value'], rows)}<p>Times are in milliseconds, shares from 0 to 1.</p>`
 }
@@ -204,12 +204,20 @@ export function section(title: string, content: string, note = ''): string {
   return `<h2>${escaped(title)}</h2>\n${content}${note && `<p class="note">${escaped(note)}</p>`}`
 }
 
-/** @param rows cells of HTML */
-export function table(names: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[], tag: string) =>
-    `<tr>${cells.map((cell) => `<${tag}>${cell}</${tag}>`).join('')}</tr>`
+/** Text, which the table escapes, or markup that is escaped already. */
+type Cell = string | { readonly html: string }
+
+/** A cell with its text in an element. */
+export function marked(tag: 'b' | 'span', text: string, className?: string): { readonly html: string } {
+  return { html: svgText(element(tag, className === undefined ? {} : { class: className }, [text])) }
+}
+
+export function table(names: readonly string[], rows: readonly (readonly Cell[])[]): string {
+  const htmlOf = (cell: Cell) => (typeof cell === 'string' ? escaped(cell) : cell.html)
+  const line = (cells: readonly Cell[], tag: string) =>
+    `<tr>${cells.map((cell) => `<${tag}>${htmlOf(cell)}</${tag}>`).join('')}</tr>`
   const body = rows.map((row) => line(row, 'td')).join('\n')
-  return `<div class="wide"><table><thead>${line(names.map(escaped), 'th')}</thead>\n<tbody>${body}</tbody></table></div>`
+  return `<div class="wide"><table><thead>${line(names, 'th')}</thead>\n<tbody>${body}</tbody></table></div>`
 }
 
 const STYLE = `

@@ -185,9 +185,22 @@ export function csvOf(variants: readonly Variant[]): string {
   return tableOf([['variant', 'seed', ...swept, ...metrics], ...rows])
 }
 
-/** Rows as CSV. */
+/** Rows as CSV. Every CSV file of the lab is written by this function, so none holds a formula. */
 export function tableOf(rows: readonly (readonly (string | number | undefined)[])[]): string {
-  return rows.map((row) => `${row.map((cell = '') => quoted(String(cell))).join(',')}\n`).join('')
+  const written = (cell: string | number = '') => (typeof cell === 'number' ? cell : quoted(inert(cell)))
+  return rows.map((row) => `${row.map(written).join(',')}\n`).join('')
+}
+
+/**
+ * Where a formula could begin. In many countries a spreadsheet splits at semicolons. It then ignores
+ * our quotes, and so finds the start of a cell in the middle of ours.
+ */
+const FORMULA_START = /(?<=^|[;\t\r\n])(?=[^\S\t\r\n]*"*[=+\-@＝＋－＠])|^(?=[\t\r])/g
+const NEGATIVE_NUMBER = /^-\d+(\.\d+)?(e[+-]?\d+)?$/
+
+/** An apostrophe keeps a spreadsheet from running text as a formula. */
+function inert(text: string): string {
+  return NEGATIVE_NUMBER.test(text) ? text : text.replace(FORMULA_START, "'")
 }
 
 function quoted(cell: string): string {

@@ -150,14 +150,14 @@ export function showClass(view: ClassView): string {
     const { parameters = [] } = view.methods.find(({ name }) => name === 'start') ?? {}
     return aligned([
       ['version', showVersion(view)],
-      ['arguments', printableLine(parameters.join(', ')) || 'none']
+      ['arguments', parameters.join(', ') || 'none']
     ])
   }
   const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
   return aligned([
     ['version', showVersion(view)],
     ['kind', showKind(view)],
-    ['owner', view.owner && printableLine(view.owner)],
+    ['owner', view.owner],
     ...methodRows(view.methods, view.newMethods),
     ...queries,
     ['indexes', indexNames(view)]
@@ -186,7 +186,7 @@ export function showIndexes(indexes: readonly IndexStatus[]): string[] {
       ? `${seen === 0 ? 'unknown' : progress} (partial: ${seen} of ${plural(groups.all, 'group')})`
       : progress
     const key = definition.key.join(', ') + (definition.unique ? ' (unique)' : '')
-    return [name, key, grouped(entries), grouped(bytes), shown].map(printableLine)
+    return [name, key, grouped(entries), grouped(bytes), shown]
   })
   const table = columns([['index', 'key', 'entries', 'bytes', 'state'], ...rows])
   return [table, ...indexes.flatMap(showUnindexed), ...indexes.flatMap(showDuplicates)]
@@ -195,7 +195,7 @@ export function showIndexes(indexes: readonly IndexStatus[]): string[] {
 function showUnindexed({ name, unindexed, failures }: IndexStatus): string[] {
   if (unindexed === 0) return []
   const heading = printableLine(`The index ${name} cannot hold ${plural(unindexed, 'instance')}:`)
-  return ['', heading, columns(failures.map(({ id, reason }) => [id, reason].map(printableLine)))]
+  return ['', heading, columns(failures.map(({ id, reason }) => [id, reason]))]
 }
 
 function showDuplicates({ name, duplicates }: IndexStatus): string[] {

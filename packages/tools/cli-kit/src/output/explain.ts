@@ -3,7 +3,7 @@
 // The advice is for mistakes that people make with their first objects. Developers who know JavaScript from browsers or Node expect things
 // that handlers lack. The advice names what handlers have instead.
 import { isFromMethod } from '../gateway/classes.ts'
-import { printable } from './print.ts'
+import { printableLine } from './print.ts'
 
 export function explain(error: unknown, asJson: boolean): string {
   return asJson ? JSON.stringify({ error: describe(error) }) : sentence(error)
@@ -26,17 +26,14 @@ function describe(error: unknown): ErrorDescription {
 function sentence(error: unknown): string {
   if (process.env.HALLEY_DEBUG !== undefined && error instanceof Error) return String(error.stack)
   const { code, message, advice } = describe(error)
-  // The message may come from the code of an object, so it may contain anything.
-  return printable(
-    `halley: ${message}${placeOfThrow(error)}${advice === undefined ? '' : `; ${advice}`} (${code})`
-  )
+  return `halley: ${message}${placeOfThrow(error)}${advice === undefined ? '' : `; ${advice}`} (${code})`
 }
 
 /** Where a method threw its error, as `, at FILE:LINE:COLUMN`. The message is the author's own, and so lacks the position. */
 function placeOfThrow(error: unknown): string {
   if (!isFromMethod(error)) return ''
   const { file, line, column } = (error as { details: Record<string, unknown> }).details
-  return file === undefined || line === undefined ? '' : `, at ${file}:${line}:${column}`
+  return file === undefined || line === undefined ? '' : printableLine(`, at ${file}:${line}:${column}`)
 }
 
 interface Advice {

@@ -1,15 +1,19 @@
 // Formats numbers, lists and untrusted text for the terminal.
 import type { Usage } from '@halley/model'
 
-/** Rows of a label and a text, in two columns. Rows without text are omitted. */
+/** Rows of a label and a text, in two columns. Each stays in one line. Rows without text are omitted. */
 export function aligned(rows: readonly (readonly [label: string, text: string | undefined])[]): string {
   const shown = rows.filter((row): row is readonly [string, string] => row[1] !== undefined)
   const width = Math.max(0, ...shown.map(([label]) => label.length))
-  return shown.map(([label, text]) => `  ${label.padEnd(width)}  ${text}`).join('\n')
+  return shown
+    .map(([label, text]) => `  ${label.padEnd(width)}  ${text}`)
+    .map(printableLine)
+    .join('\n')
 }
 
-/** Rows of several columns. */
-export function columns(rows: readonly (readonly string[])[]): string {
+/** Rows of several columns. Each stays in one line. */
+export function columns(given: readonly (readonly string[])[]): string {
+  const rows = given.map((row) => row.map(printableLine))
   const widths: number[] = []
   for (const row of rows) {
     for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, cell.length)
@@ -72,21 +76,31 @@ export function quoted(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
+/** Characters that command a terminal, turn the direction of writing, or are invisible. */
+const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/v
+/** Those of them that text needs: tabs, line feeds, the joiners of Persian and emoji, and Arabic signs. */
+const NEEDED = /[\t\n\p{Join_Control}\u0600-\u0605\u06dd\u0890\u0891\u08e2]/v
+/** The flag of a region, such as Scotland, is spelt with invisible tags. So it is matched as a whole. */
+const UNPRINTABLE = new RegExp(
+  String.raw`(\p{RGI_Emoji_Tag_Sequence})|[${HIDDEN.source}--${NEEDED.source}]`,
+  'gv'
+)
+
 /**
- * Untrusted text, made safe for the terminal. Control characters, marks that change the direction of writing and the like are shown as
- * `\u{1b}`; tabs and line ends stay.
+ * Untrusted text, made safe for a terminal. Hidden characters are escaped as in JSON (`\u001b`), so
+ * JSON keeps its meaning. Commands need not call this: `guarded` does.
  */
 export function printable(text: string): string {
-  return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
+  return text.replace(UNPRINTABLE, (found, flag?: string) => flag ?? found.split('').map(escapeOf).join(''))
 }
 
-/** Like `printable`, but in one line. Unicode's line ends are escaped as in JSON, so that a line of JSON stays valid. */
+function escapeOf(codeUnit: string): string {
+  return `\\u${codeUnit.charCodeAt(0).toString(16).padStart(4, '0')}`
+}
+
+/** Like `printable`, for text that must not forge another line or column. */
 export function printableLine(text: string): string {
-  return printable(text)
-    .replaceAll('\u2028', '\\u2028')
-    .replaceAll('\u2029', '\\u2029')
-    .replaceAll('\n', '\\n')
-    .replaceAll('\t', ' ')
+  return printable(text).replaceAll('\n', '\\n').replaceAll('\t', ' ')
 }
 
 /** The end of a node's id. All ids begin alike. */

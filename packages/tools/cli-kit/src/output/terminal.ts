@@ -1,12 +1,18 @@
 // The output of a command, and questions to its user. They go to the streams of the process, or to memory in tests.
+//
+// A command prints two kinds of text. Reports are for people, and are escaped wherever they go, since
+// a pager or a log shows them later. Data is for programs: a pipe or a file gets it unchanged.
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
-import { printableLine } from './print.ts'
+import { format } from 'node:util'
+import { printable, printableLine } from './print.ts'
 
 export interface Terminal {
   /** Prints the result, in one line or several. */
-  out(text: string): void
+  out(text: string, style?: 'bold'): void
+  /** Writes exactly this text to the standard output. Absent if that is a terminal. See `printData`. */
+  pipe?(text: string): void
   /** Prints an error or a warning, in one line. */
   err(text: string): void
   /** Shows progress in a line that the next call replaces. An empty text removes it. Absent if there is no terminal. */
@@ -24,11 +30,50 @@ export function processTerminal(): Terminal {
   return {
     ...(isInteractive ? { confirm } : {}),
     ...(process.stderr.isTTY === true ? { status } : {}),
+    ...(process.stdout.isTTY === true ? {} : { pipe: (text: string) => process.stdout.write(text) }),
     input: process.stdin,
     out: (text) => process.stdout.write(`${text}\n`),
     err: (text) => process.stderr.write(`${text}\n`),
     colour: process.stdout.isTTY === true && process.env.NO_COLOR === undefined
   }
+}
+
+/**
+ * The terminal that commands get: it escapes all that they print, so that none can forget to.
+ * @param isJson whether the result is data
+ */
+export function guarded(terminal: Terminal, isJson: boolean): Terminal {
+  const { pipe, status, confirm } = terminal
+  const report = (text: string, style?: 'bold'): void => {
+    const isBold = style === 'bold' && terminal.colour
+    terminal.out(isBold ? `\x1b[1m${printable(text)}\x1b[0m` : printable(text))
+  }
+  return {
+    ...terminal,
+    out: isJson && pipe ? (text) => pipe(`${text}\n`) : report,
+    err: (text) => terminal.err(printable(text)),
+    ...(status && { status: (text: string) => status(printableLine(text)) }),
+    ...(confirm && { confirm: (question: string) => confirm(printableLine(question)) })
+  }
+}
+
+/** Escapes what the node and the servers of this process report through the console. */
+export function guardConsole(): void {
+  for (const level of ['error', 'warn'] as const) {
+    const print = console[level]
+    console[level] = (...parts: unknown[]) => print(printable(format(...parts)))
+  }
+}
+
+/** Prints code or an export. A pipe or a file gets exactly this text; a terminal gets it escaped. */
+export function printData(terminal: Terminal, text: string): void {
+  if (terminal.pipe) terminal.pipe(text)
+  else terminal.out(text.replaceAll('\r\n', '\n').replace(/\n$/, ''))
+}
+
+/** Prints a value as data, in indented JSON. */
+export function printValue(terminal: Terminal, value: unknown): void {
+  printData(terminal, `${JSON.stringify(value, null, 2)}\n`)
 }
 
 /** With `--json`, programs read the standard error too, so the warning is JSON then. @param label what precedes it otherwise */

@@ -10,7 +10,7 @@ import {
   keyArgument,
   methodArguments,
   type NodeOptions,
-  printable,
+  printValue,
   type Terminal,
   withQuery
 } from '@halley/cli-kit'
@@ -88,7 +88,8 @@ export function addCall(program: Command, terminal: Terminal): void {
       const args = toJson(methodArguments(command, typed))
       if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
       const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
-      terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+      if (options.json) terminal.out(JSON.stringify(body))
+      else printValue(terminal, body.value)
     })
 }
 

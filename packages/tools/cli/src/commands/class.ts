@@ -269,7 +269,7 @@ function showStatus(status: ClassStatus): string {
     new Date(deployedAt).toISOString(),
     hash.slice(0, 12)
   ])
-  const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
+  const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`])
   return joinPresent([
     `${name} has ${status.isPartial ? 'at least ' : ''}${plural(instances, noun)}${progress}${migrating ? `, ${grouped(migrating.instances)} migrating` : ''}`,
     showClass(status),
@@ -284,16 +284,19 @@ function showStatus(status: ClassStatus): string {
 }
 
 function showMigrations({ migrations = [] }: ClassStatus): string[] {
-  const rows = migrations.map(({ id, name, after }) => [id, name, after].map(printableLine))
+  const rows = migrations.map(({ id, name, after }) => [id, name, after])
   return rows.length === 0 ? [] : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
 }
 
 /** The table of failing timers. Nodes of earlier versions do not report any. */
 function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }: ClassStatus): string[] {
   if (failingTimers.length === 0) return []
-  const rows = failingTimers.map(({ id, name, failures, due }) =>
-    [id, name, grouped(failures), new Date(due).toISOString()].map(printableLine)
-  )
+  const rows = failingTimers.map(({ id, name, failures, due }) => [
+    id,
+    name,
+    grouped(failures),
+    new Date(due).toISOString()
+  ])
   return [
     '',
     `${plural(timersFailing, 'timer fails', 'timers fail')}. "halley logs ${name}/ID${ordered ? ' --ordered' : ''}" says why, and a deploy retries at once.`,

@@ -13,7 +13,7 @@ import {
   type OwnedOptions,
   pinArgument,
   plural,
-  printable,
+  printValue,
   printWarning,
   quoted,
   readCode,
@@ -294,8 +294,10 @@ async function deployObject(deploy: Deploy, key: string, file: string, code: str
   const { body, context } = reply
   const noted = withNodeWarnings(file, linted, body.warnings, options, terminal)
   if (options.json) terminal.out(JSON.stringify({ ...body, context, ...noted }))
-  else if (isDryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
-  else {
+  else if (isDryRun) {
+    printValue(terminal, body.value)
+    terminal.out(UNCHANGED)
+  } else {
     const isNew = (body.versions as string[]).length > 0
     const title = isNew ? `${key} runs ${file}` : `${key} runs this code already; nothing was changed`
     terminal.out(showWritten(key, reply, { title, file, owning: options }))

@@ -14,7 +14,8 @@ import {
   type ObjectOptions,
   type OptionValue,
   pinArgument,
-  printable,
+  printData,
+  printValue,
   type Reply,
   showUsage,
   type Terminal,
@@ -71,7 +72,10 @@ export function addGet(program: Command, terminal: Terminal): void {
       const isConflict = reply.status === 300
       if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       else if (isConflict) terminal.out(await showConflict(options, key, reply))
-      else terminal.out(showOne(reply))
+      else {
+        printValue(terminal, reply.body.value)
+        terminal.out(showDetails(reply))
+      }
       if (!isConflict) return
       const message = `concurrent writes conflict, so ${key} has no one value`
       throw new CliError('CONFLICT', message, { context: reply.context ?? '' })
@@ -83,23 +87,20 @@ interface Sibling {
   readonly version: string
 }
 
-function showOne({ body, context }: Reply): string {
+function showDetails({ body, context }: Reply): string {
   const others = ((body.siblings ?? []) as Sibling[]).slice(0, -1)
-  return [
-    printable(JSON.stringify(body.value, null, 2)),
-    aligned([
-      versionRow(body.revision, [body.version]),
-      ['owner', body.ownedBy === undefined ? undefined : printable(String(body.ownedBy))],
-      ...others.map((sibling) => ['sibling', rowOf(sibling).join(' ')] as const),
-      ['context', context],
-      ['used', showUsage(body.usage as Usage)],
-      ['answered by', `${body.coordinator}${body.mayBeStale ? `, from ${OWN_COPY}` : ''}`]
-    ])
-  ].join('\n')
+  return aligned([
+    versionRow(body.revision, [body.version]),
+    ['owner', body.ownedBy === undefined ? undefined : String(body.ownedBy)],
+    ...others.map((sibling) => ['sibling', rowOf(sibling).join(' ')] as const),
+    ['context', context],
+    ['used', showUsage(body.usage as Usage)],
+    ['answered by', `${body.coordinator}${body.mayBeStale ? `, from ${OWN_COPY}` : ''}`]
+  ])
 }
 
 function rowOf({ value, version }: Sibling): string[] {
-  return [version, printable(JSON.stringify(value))]
+  return [version, JSON.stringify(value)]
 }
 
 async function showConflict(options: GetCommand, key: string, { body, context }: Reply): Promise<string> {
@@ -126,17 +127,16 @@ export function addSource(program: Command, terminal: Terminal): void {
     .examples('halley source greeting', 'halley source greeting > greeting.aso.js')
     .action(async (key: string, options: ObjectOptions) => {
       const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
-      terminal.out(options.json ? JSON.stringify(body) : showSources(body.sources as ObjectSource[]))
+      if (options.json) terminal.out(JSON.stringify(body))
+      else printData(terminal, showSources(body.sources as ObjectSource[]))
     })
 }
 
 /** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
 function showSources(sources: readonly ObjectSource[]): string {
   const [one] = sources
-  if (one !== undefined && sources.length === 1) return printable(one.source.trimEnd())
+  if (one !== undefined && sources.length === 1) return one.source
   return sources
-    .map(
-      ({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${printable(source.trimEnd())}`
-    )
-    .join('\n')
+    .map(({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${source.trimEnd()}\n`)
+    .join('')
 }

@@ -1,7 +1,7 @@
 // halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is checked first, so that nothing
 // is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
 
-import { type Command, isStream, keysArgument, printable, Retries, type Terminal } from '@halley/cli-kit'
+import { type Command, isStream, keysArgument, Retries, type Terminal } from '@halley/cli-kit'
 import {
   Contents,
   checkImport,
@@ -35,7 +35,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       const selection = { keys, ordered: options.ordered }
       const read = (part: Selection = selection) => readExport(file, part, () => {})
       const contents = (await isStream(file)) ? undefined : await Contents.of(read())
-      const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
+      const warn = (text: string) => terminal.err(`halley: ${text}`)
       const retries = new Retries(options, terminal)
       if (contents) await checkImport(read(), contents, retries, { ...options, keys })
       const readAll = keys.length > 0 ? () => read({ keys: [] }) : undefined

@@ -122,7 +122,7 @@ function show(
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
         ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
         ['not upgraded', upgradeFailure && showUpgradeFailure(upgradeFailure, ownedBy)],
-        ['owner', ownedBy && printableLine(ownedBy)],
+        ['owner', ownedBy],
         ['handed to', handedTo && showHeir(handedTo)],
         ['handlers', handlers.length === 0 || isRun ? undefined : handlers.join(', ')],
         ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
@@ -270,9 +270,9 @@ export function showStuck(stuck: ExplainedStuck, versions: Inspected['versions']
   const { kind, since, code, message, cause, remedy } = stuck
   const ownedBy = versions.findLast((version) => version.ownedBy)?.ownedBy
   return aligned([
-    ['stuck', `since ${new Date(since).toISOString()}: ${printableLine(cause)}`],
-    ['error', kind === 'siblings' ? undefined : printableLine(`${code}${showMessage(message, ownedBy)}`)],
-    ['what to do', printableLine(remedy)]
+    ['stuck', `since ${new Date(since).toISOString()}: ${cause}`],
+    ['error', kind === 'siblings' ? undefined : `${code}${showMessage(message, ownedBy)}`],
+    ['what to do', remedy]
   ])
 }
 

@@ -237,7 +237,7 @@ function printCrawl(
   const settings: object = study.variants[0]?.settings ?? {}
   const warnings = lab.warningsOf(study).filter(({ kind }) => kind === 'run')
   const names = ['latency.p50', 'latency.p99', 'entries.mean', 'stale'].filter((name) => name in metrics)
-  const programs = agents.slice(0, AGENTS).map(([agent, nodes]) => [printableLine(agent), String(nodes)])
+  const programs = agents.slice(0, AGENTS).map(([agent, nodes]) => [agent, String(nodes)])
   const states = Object.entries(outcomes).flatMap(([state, counts]) =>
     Object.entries(counts).map(([outcome, nodes]) => [state, outcome, String(nodes)])
   )

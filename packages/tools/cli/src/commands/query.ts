@@ -15,8 +15,8 @@ import {
   pagesOf,
   parseOr,
   plural,
-  printable,
   printableLine,
+  printValue,
   Retries,
   showIndexes,
   type Terminal,
@@ -52,7 +52,8 @@ export function addQuery(program: Command, terminal: Terminal): void {
       const args = toJson(methodArguments(command, typed))
       if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
       const body = await new Retries(options, terminal).post(path, args)
-      terminal.out(options.json ? JSON.stringify(body) : printable(JSON.stringify(body.value, null, 2)))
+      if (options.json) terminal.out(JSON.stringify(body))
+      else printValue(terminal, body.value)
       if (body.isProvisional) terminal.err(PROVISIONAL)
     })
 }
@@ -187,7 +188,7 @@ function printPage(terminal: Terminal, { items }: IndexPage, isJson: boolean): v
   }
   const names = [...new Set(items.flatMap(({ fields }) => Object.keys(fields)))]
   const rows = items.map(({ id, fields }) => [id, ...names.map((name) => cellOf(fields[name]))])
-  const table = [['id', ...names], ...rows].map((row) => row.map(printableLine))
+  const table = [['id', ...names], ...rows]
   terminal.out(items.length === 0 ? 'no entries' : columns(table))
 }
 

@@ -7,7 +7,6 @@ import {
   classArgument,
   eachArgument,
   keysArgument,
-  printable,
   printWarning,
   Retries,
   type Terminal
@@ -118,7 +117,7 @@ async function restore(
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   await checkImport(untilDamage(lines()), contents, retries, options)
   const readIntact = readAll && (() => untilDamage(readAll()))
-  const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
+  const warn = (text: string) => terminal.err(`halley: ${text}`)
   const addClasses = await prepareInstances(untilDamage(lines()), contents, readIntact, retries, warn)
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has its save already, and --if-absent replaces nothing.
   const scope = { classes: [], code: upgrading, keys: contents.keys }

@@ -18,8 +18,9 @@ import {
   nodesOf,
   outputDrained,
   pagesOf,
-  printable,
   printableLine,
+  printData,
+  printValue,
   quoted,
   type Reply,
   Retries,
@@ -136,7 +137,7 @@ async function follow(name: string, id: string, options: NodesOptions, terminal:
     shown = text
     if (status?.endedAt === undefined) continue
     throwIfFailed(status)
-    return options.json ? undefined : terminal.out(printable(JSON.stringify(status.result ?? null, null, 2)))
+    return options.json ? undefined : printValue(terminal, status.result ?? null)
   }
 }
 
@@ -340,9 +341,10 @@ function addJournal(parent: Command, terminal: Terminal): void {
   )
     .withNode()
     .examples('halley run journal fulfil order-7 > order-7.json')
-    .action(async (name: string, id: string, options: NodeOptions) =>
-      terminal.out(JSON.stringify(toJson((await readJournal(options, name, id)) as never)))
-    )
+    .action(async (name: string, id: string, options: NodeOptions) => {
+      const journal = toJson((await readJournal(options, name, id)) as never)
+      printData(terminal, `${JSON.stringify(journal)}\n`)
+    })
 }
 
 function addReplay(parent: Command, terminal: Terminal): void {

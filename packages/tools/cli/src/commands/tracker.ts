@@ -20,6 +20,7 @@ import {
   pagesOf,
   plural,
   printableLine,
+  printData,
   type Reply,
   readCode,
   type Target,
@@ -309,7 +310,7 @@ function addFeed(parent: Command, terminal: Terminal): Command {
       for (let { after } = options; ;) {
         const path = withQuery('/feed', { limit: PAGE, after })
         const { entries, next } = await request<FeedPage>(options, { method: 'GET', path, isOneOfMany: true })
-        if (entries.length > 0) terminal.out(entries.map((entry) => JSON.stringify(entry)).join('\n'))
+        for (const entry of entries) printData(terminal, `${JSON.stringify(entry)}\n`)
         if (entries.length < PAGE || !(await outputDrained())) return
         after = next
       }

@@ -23,7 +23,6 @@ import {
   type OwnedOptions,
   parseOr,
   pinArgument,
-  printableLine,
   printWarning,
   quoted,
   type Reply,
@@ -190,7 +189,7 @@ export function showWritten(
   return [
     title ?? usual,
     aligned([
-      ['answer', 'value' in body ? printableLine(JSON.stringify(body.value)) : undefined],
+      ['answer', 'value' in body ? JSON.stringify(body.value) : undefined],
       versionRow(body.revision, versions),
       ['code', typeof body.code === 'string' ? `sha256 ${body.code}` : undefined],
       ['owner', owning && asksAsOwner(owning) ? `the key in ${owning.ownerKey}` : undefined],

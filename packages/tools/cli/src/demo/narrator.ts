@@ -21,11 +21,10 @@ export function narratorFor(terminal: Terminal, json: boolean): Narrator {
     const event = (name: string, details: object) => terminal.out(JSON.stringify({ event: name, ...details }))
     return { chapter: nothing, say: nothing, code: nothing, rows: nothing, event }
   }
-  const bold = (text: string) => (terminal.colour ? `\u001b[1m${text}\u001b[0m` : text)
   let first = true
   return {
     chapter: (title) => {
-      terminal.out(`${first ? '' : '\n'}${bold(title)}`)
+      terminal.out(`${first ? '' : '\n'}${title}`, 'bold')
       first = false
     },
     say: (text) => terminal.out(`  ${text}`),

@@ -13,16 +13,8 @@ export function logLine({ at, details, ...fields }: LogEvent, format: LogFormat)
   const time = new Date(at).toISOString()
   const { level, message, cause, remedy } = fields
   // `fields` is spread twice: first for the order of the keys, and last so that no detail can replace one of them.
-  if (format === 'json') return oneLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
+  if (format === 'json') return printableLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
   const why = cause === undefined ? '' : `: ${cause}`
   const advice = remedy === undefined ? '' : `. ${remedy}`
   return printableLine(`${time} ${level.padEnd(5)} ${message}${why}${advice}`)
-}
-
-/** JSON allows these line ends inside a string. Keys and request ids may contain them, and many readers of logs split lines there. */
-function oneLine(json: string): string {
-  return json.replace(
-    /[\u0085\u2028\u2029]/g,
-    (end) => `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`
-  )
 }

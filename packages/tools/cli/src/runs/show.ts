@@ -33,7 +33,7 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
   return [
     printableLine(`${key}: ${showState(status)}`),
     aligned([
-      ['started', printableLine(`${showTime(startedAt)}${by}`)],
+      ['started', `${showTime(startedAt)}${by}`],
       ['ended', ended],
       ['version', `${version}`],
       ['progress', showValue(progress)],

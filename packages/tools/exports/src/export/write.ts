@@ -13,6 +13,7 @@ import {
   isStream,
   linesOf,
   outputDrained,
+  printData,
   resolveLinks,
   type Terminal,
   unwritable
@@ -73,7 +74,7 @@ export async function resumeOutput(
 function stdoutOutput(terminal: Terminal): Output {
   return {
     async write(lines) {
-      if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
+      if (lines.length > 0) printData(terminal, textOf(lines))
       if (await outputDrained()) return
       const error: NodeJS.ErrnoException | null = process.stdout.errored
       const isClosed = error === null || error.code === 'EPIPE'

@@ -135,7 +135,7 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
   return [
     printableLine(`${name} would get version ${latestVersion(view)} from ${file}${opened}`),
     `  tried ${plural(tried, 'instance')}: ${grouped(changed)} would change, ${grouped(failed)} would fail${missing}`,
-    ...(rows.length === 0 ? [] : [columns(rows.map((row) => row.map(printableLine)))]),
+    ...(rows.length === 0 ? [] : [columns(rows)]),
     ...(isSample ? ['  There are more instances; a larger --sample tries them.'] : []),
     ...gapsOf(result).map((gap) => printableLine(`  ${gap}`))
   ].join('\n')

@@ -21,7 +21,7 @@ import { join } from 'node:path'
 import { LabError } from '../../errors.ts'
 import { tableOf } from '../../results/summary.ts'
 import { Journal, LOCK, writing } from '../journal.ts'
-import { agentCell } from '../tables.ts'
+import { plainAgent } from '../tables.ts'
 import { type CrawlRow, Overview } from './overview.ts'
 import { filesOf, type SeriesSummary, summaryOf } from './report.ts'
 import { type Ended, type Line, type Session, Sessions } from './sessions.ts'
@@ -155,7 +155,7 @@ export class History {
     ])
     this.#addRows(
       'agents.csv',
-      agents.map(([agent, nodes]) => [crawl, time, agentCell(agent), nodes])
+      agents.map(([agent, nodes]) => [crawl, time, plainAgent(agent), nodes])
     )
   }
 

@@ -3,7 +3,7 @@ import { escaped } from '@halley/drawing'
 import { shown } from '../../results/metrics.ts'
 import { dataOf, draw, type Figure, type Point, type Series } from '../../results/plot.ts'
 import { gallery, head, section, table } from '../../results/report.ts'
-import { agentCell, softwareSection } from '../tables.ts'
+import { plainAgent, softwareSection } from '../tables.ts'
 import type { CrawlRow, Lengths, Overview, Sample } from './overview.ts'
 import type { Session } from './sessions.ts'
 import type { Quantile, Survival } from './survival.ts'
@@ -226,7 +226,7 @@ function figuresOverTime({ samples, firstTime = '', latestCounted }: Overview): 
     .slice(0, PLOTTED_AGENTS)
     .map(([agent]) =>
       line(
-        agentCell(agent, LEGEND_CHARACTERS),
+        plainAgent(agent, LEGEND_CHARACTERS),
         (sample) => sample.agents?.find(([one]) => one === agent)?.[1] ?? 0
       )
     )
