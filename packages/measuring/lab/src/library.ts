@@ -1,10 +1,11 @@
 // `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run experiments and read their results.
-import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { createReadStream, existsSync } from 'node:fs'
 import { basename, extname, resolve } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { decodeText, NOT_UTF8 } from '@halley/model'
 import { stringify } from 'yaml'
 import { LabError } from './errors.ts'
+import { MAX_CHARACTERS, TOO_LONG } from './experiment/document.ts'
 import { ExperimentError, readExperiment } from './experiment/read.ts'
 import type { Settings } from './experiment/settings.ts'
 import { listExperiments } from './results/catalogue.ts'
@@ -135,9 +136,12 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
   const file = existsSync(name)
     ? name
     : ((await listExperiments()).find((one) => one.name === name)?.file ?? name)
-  const bytes = await readFile(file).catch((error: Error) => {
+  // A character has at most three bytes, and a byte order mark may precede them.
+  const maxBytes = 3 * (MAX_CHARACTERS + 1)
+  const bytes = await buffer(createReadStream(file, { end: maxBytes })).catch((error: Error) => {
     throw new LabError('DATA_UNREADABLE', `cannot read ${file}: ${error.message}`, { file }, error)
   })
+  if (bytes.length > maxBytes) throw new ExperimentError(file, [{ line: 0, text: TOO_LONG }])
   const text = decodeText(bytes)
   if (text === undefined) throw new ExperimentError(file, [{ line: 0, text: `the file ${NOT_UTF8}` }])
   return { file, text }

@@ -1,7 +1,11 @@
 // The experiment file: what is read from it, and what its errors say.
 import assert from 'node:assert/strict'
+import { truncate, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { type Experiment, ExperimentError, readExperiment } from '../src/experiment/read.ts'
+import { runExperiment } from '../src/library.ts'
 
 const read = (text: string): Experiment => readExperiment(text, '/lab/one.yaml')
 
@@ -299,4 +303,25 @@ describe('errors of an experiment file', () => {
   it('a field may belong to one variant only', () => {
     assert.equal(faults('overlay.successors: 8\nsweep: { overlay.protocol: [chord, kademlia] }'), 'none')
   })
+})
+
+describe('an experiment with too many runs', () => {
+  const fields = ['k', 'alpha', 'paths', 'attempts', 'answers', 'returned', 'siblings']
+  const sweep = `sweep:\n${fields.map((field) => `  overlay.${field}: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]\n`).join('')}`
+
+  it('is refused before its variants are built', () => {
+    assert.match(faults(`seeds: 11\n${sweep}`), /2: these are 110000000 runs; allowed are 10000/)
+  })
+
+  it('is refused even if a fault leaves it without seeds', () => {
+    assert.match(faults(`seeds: none\n${sweep}`), /these are 10000000 runs/)
+  })
+})
+
+it('refuses a file that is too long without reading all of it', async (t) => {
+  const file = join(temporaryFolder(t), 'long.yaml')
+  await writeFile(file, '')
+  await truncate(file, 4_000_000)
+  // Its NULs would give another error if it were decoded.
+  await assert.rejects(runExperiment(file), /the file is longer than 1 MB/)
 })

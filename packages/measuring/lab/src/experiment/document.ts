@@ -20,20 +20,22 @@ export interface Entry {
   readonly value: Node | null
 }
 
-const MAX_BYTES = 1_000_000
+export const MAX_CHARACTERS = 1_000_000
+export const TOO_LONG = 'the file is longer than 1 MB'
 
 /** Aliases for the symbols that papers use. */
 const SYMBOLS: Readonly<Record<string, string>> = { α: 'alpha', N: 'n', R: 'r', W: 'w' }
 
 export class ExperimentDocument {
   readonly faults: Fault[] = []
+  readonly #reported = new Set<string>()
   readonly #lines = new LineCounter()
   /** For resolving YAML's aliases. */
   #parsed: ReturnType<typeof parseDocument> | undefined
 
   /** Returns the entries at the top level. @param sections the names that the error suggests if the file is not a mapping */
   parse(text: string, sections: readonly string[]): Entry[] | undefined {
-    if (text.length > MAX_BYTES) return this.addFault(0, 'the file is longer than 1 MB')
+    if (text.length > MAX_CHARACTERS) return this.addFault(0, TOO_LONG)
     if (/[\0\uFFFD]/.test(text)) return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
     const tab = text.split('\n').findIndex((line) => /^ *\t[ \t]*[^\s#]/.test(line))
     if (tab >= 0) return this.addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
@@ -46,7 +48,9 @@ export class ExperimentDocument {
 
   addFault(line: number, text: string): undefined {
     // Several variants and phases can hit the same error. Report it once.
-    if (!this.faults.some((one) => one.line === line && one.text === text)) this.faults.push({ line, text })
+    const id = `${line} ${text}`
+    if (!this.#reported.has(id)) this.faults.push({ line, text })
+    this.#reported.add(id)
   }
 
   /** 0 if the node is not from the file. */
@@ -68,7 +72,7 @@ export class ExperimentDocument {
         `${what} is ${written}; it needs fields: ${joinWithOr(allowed)}`
       )
     }
-    const entries: Entry[] = []
+    const entries = new Map<string, Entry>()
     for (const { key, value } of (map as YAMLMap).items) {
       const written = scalarText(key) ?? ''
       const name = written
@@ -76,11 +80,11 @@ export class ExperimentDocument {
         .map((part) => SYMBOLS[part] ?? part)
         .join('.')
       const at = this.lineOf(key)
-      const first = entries.find((one) => one.name === name)
+      const first = entries.get(name)
       if (first !== undefined) this.addFault(at, `'${written}' is repeated, after line ${first.line}`)
-      else entries.push({ name, written, line: at, value: this.#resolved(value) })
+      else entries.set(name, { name, written, line: at, value: this.#resolved(value) })
     }
-    return entries
+    return [...entries.values()]
   }
 
   /** The entries below an entry, or none if its value is no mapping. */

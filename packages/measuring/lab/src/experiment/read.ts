@@ -13,7 +13,7 @@ import { OwnProtocols } from './own.ts'
 import { isColumn, isNamedPlot, type Labels, type Plot, readLabels, readPlots } from './plots.ts'
 import { Resolver } from './resolve.ts'
 import type { Settings } from './settings.ts'
-import { MAX_RUNS, readPhases, readSeeds, readVariants, type Scope } from './variants.ts'
+import { readPhases, readSeeds, readVariants, type Scope } from './variants.ts'
 
 export interface Experiment {
   readonly title: string
@@ -95,14 +95,10 @@ export function readExperiment(
   const fields = entries.filter(({ name }) => !SECTIONS.includes(name))
   const base = reader.layer(fields, ALL_FIELDS, SECTIONS)
   const phases = readPhases(reader, section('phases'), base)
-  const variants = readVariants(reader, section('variants'), section('sweep'), base)
   const seeds = readSeeds(document, section('seeds'))
-  const runs = variants.length * seeds.length
-  if (runs > MAX_RUNS) {
-    const line = (section('sweep') ?? section('seeds'))?.line ?? 0
-    document.addFault(line, `these are ${runs} runs; allowed are ${MAX_RUNS}`)
-    throw failure()
-  }
+  const repeats = { count: seeds.length, line: section('seeds')?.line ?? 0 }
+  const variants = readVariants(reader, section('variants'), section('sweep'), base, repeats)
+  if (variants === undefined) throw failure()
 
   // Resolving loads the users' protocols, which may declare metrics of their own.
   const protocols = new OwnProtocols()

@@ -29,13 +29,17 @@ export interface Scope {
   readonly metricFault: (name: string) => string | undefined
 }
 
-/** Each named variant with each combination of the swept values. */
+/**
+ * Each named variant with each combination of the swept values. Undefined if there are too many runs.
+ * @param seeds how often each variant runs, and the line that says so
+ */
 export function readVariants(
   reader: LayerReader,
   named: Entry | undefined,
   sweep: Entry | undefined,
-  base: Layer
-): Variant[] {
+  base: Layer,
+  seeds: { readonly count: number; readonly line: number }
+): Variant[] | undefined {
   const { document } = reader
   let variants: Variant[] = [{ name: '', layers: [base], swept: {} }]
   if (named !== undefined) {
@@ -49,15 +53,20 @@ export function readVariants(
       return { name, layers: [base, reader.layer(fields, ALL_FIELDS)], swept: {} }
     })
   }
-  if (sweep !== undefined)
-    for (const values of sweptValues(reader, sweep))
-      variants = variants.flatMap((before) =>
-        values.map(({ name, layers, swept }) => ({
-          name: `${before.name} ${name}`.trim(),
-          layers: [...before.layers, ...layers],
-          swept: { ...before.swept, ...swept }
-        }))
-      )
+  const fields = sweep === undefined ? [] : sweptValues(reader, sweep)
+  const factors = [variants.length, seeds.count, ...fields.map(({ length }) => length)]
+  // A section with a fault may be empty, which must not hide the size of the others.
+  const runs = factors.reduce((product, factor) => product * BigInt(factor || 1), 1n)
+  if (runs > MAX_RUNS)
+    return document.addFault(sweep?.line ?? seeds.line, `these are ${runs} runs; allowed are ${MAX_RUNS}`)
+  for (const values of fields)
+    variants = variants.flatMap((before) =>
+      values.map(({ name, layers, swept }) => ({
+        name: `${before.name} ${name}`.trim(),
+        layers: [...before.layers, ...layers],
+        swept: { ...before.swept, ...swept }
+      }))
+    )
   const names = new Set<string>()
   for (const { name } of variants) {
     if (names.has(name)) document.addFault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
