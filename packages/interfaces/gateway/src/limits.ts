@@ -94,7 +94,7 @@ export const GATEWAY_LIMITS = {
 /** What a route accepts as its body. */
 export interface BodyLimit {
   readonly bytes: number
-  /** JSON values (parsing/outline.ts). Each takes at least a byte when it is encoded. */
+  /** JSON values (`outlineOf`). Each takes at least a byte when it is encoded. */
   readonly values: number
 }
 

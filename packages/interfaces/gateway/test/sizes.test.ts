@@ -1,16 +1,18 @@
 // Requests are refused by their size before they are parsed, on every route and in every adapter.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { createPrng, PAYLOAD_BYTES } from '@halley/model'
+import { createPrng, outlineOf, PAYLOAD_BYTES } from '@halley/model'
+import type { HalleyNode } from 'halley'
 import { limited } from '../src/access/limited.ts'
 import { bodyLimitOf, largestBodyOf, ParsedValues } from '../src/access/sizes.ts'
 import { Visits } from '../src/access/visits.ts'
 import { readMessage } from '../src/adapters/socket-messages.ts'
 import type { Call, Route } from '../src/call.ts'
 import { BODY_LIMITS } from '../src/limits.ts'
-import { outlineOf } from '../src/parsing/outline.ts'
 import { allRoutes } from '../src/routes/all.ts'
+import { exportRoutes } from '../src/routes/exports.ts'
 import type { Monitoring } from '../src/routes/operators.ts'
+import { type TrackerControl, trackerRoutes } from '../src/routes/tracker.ts'
 import { fileOf, JSON_BODY, opened, served } from './served.ts'
 
 const listOf = (values: number): string => `[${'0,'.repeat(values - 2)}0]`
@@ -132,5 +134,22 @@ test('the outline of any JSON agrees with the parser, and a message keeps its bo
       [JSON.parse(read?.text ?? ''), read?.values, { path, headers }],
       [body, count(body), rest]
     )
+  }
+})
+
+test('a route for large bodies refuses what cannot be valid before it parses it', async () => {
+  const tracker = () => ({}) as TrackerControl
+  const routes = [...exportRoutes({} as HalleyNode), ...trackerRoutes(tracker)]
+  // It is not even JSON, so parsing it would give another error.
+  const objects = `[${'{},'.repeat(1_100_000)}`
+  for (const [method, path, name, code] of [
+    ['POST', '/v1/import', 'value', 'VALUE_TOO_LARGE'],
+    ['PUT', '/v1/tracker/lists/:list', 'hashes', 'REQUEST_INVALID'],
+    ['POST', '/v1/tracker/lists/:list', 'add', 'REQUEST_INVALID']
+  ]) {
+    const route = routes.find((one) => one.method === method && one.path === path) as Route
+    const body = { type: 'json', text: `{"${name}":${objects}` }
+    const call = { about: route.about, query: '', headers: {}, params: ['deny'], body } as unknown as Call
+    await assert.rejects(async () => route.answer(call), { code }, `${method} ${path}`)
   }
 })

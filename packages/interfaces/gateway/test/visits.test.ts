@@ -1,7 +1,9 @@
 // Visitors are charged for what their requests cause at a real node. The shares' clock stands still, so nothing is paid back.
+
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import test, { type TestContext } from 'node:test'
+import { outlineOf } from '@halley/model'
 import type { RoomConnection } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
@@ -10,7 +12,6 @@ import { limited } from '../src/access/limited.ts'
 import { ParsedValues } from '../src/access/sizes.ts'
 import { Visits } from '../src/access/visits.ts'
 import type { Call, Joining, Route } from '../src/call.ts'
-import { outlineOf } from '../src/parsing/outline.ts'
 import { methodRoutes } from '../src/routes/methods.ts'
 import { ownedRoutes } from '../src/routes/owned.ts'
 import { roomRoutes } from '../src/routes/rooms.ts'

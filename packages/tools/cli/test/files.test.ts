@@ -88,3 +88,19 @@ test('null, false, 0 and empty values are put as they are', async (t) => {
     assert(update.out.includes(`[${text}]`), update.out + update.err)
   }
 })
+
+test('a file beyond a limit is refused before it is parsed', async (t) => {
+  const file = join(temporaryFolder(t), 'large')
+  const { url } = await listener(t)
+  // It is not even JSON, so parsing it would give another error.
+  const objects = `[${'{},'.repeat(1_100_000)}`
+  for (const [content, command, error] of [
+    [objects, ['put', 'a', '--value-file'], /large has 1100002 JSON values.*VALUE_TOO_LARGE/],
+    [`{"halley":"export"}\n{"key":"a","value":${objects}`, ['import'], /line 2: "value" has 1100002 JSON/],
+    [`\n${'x'.repeat(65 * 1024 * 1024)}`, ['import'], /line 2: it is longer than 64 MiB/],
+    ['x'.repeat(2 * 1024 * 1024), ['tracker', 'deny', '--file'], /has a line that is longer than 1 MiB/]
+  ] as const) {
+    await writeFile(file, content)
+    assert.match((await captured(...command, file, '--node', url)).err, error)
+  }
+})

@@ -1,10 +1,9 @@
 // Decodes the bodies of HTTP requests to text. Two types are accepted: JSON, and an object's code as JavaScript.
 import type { IncomingHttpHeaders } from 'node:http'
-import { decodeText } from '@halley/model'
+import { decodeText, outlineOf } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { outlineOf } from '../parsing/outline.ts'
 
 /** The accepted media types, each with the kind of body that it is. */
 const TYPES = {

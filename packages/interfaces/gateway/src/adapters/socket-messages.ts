@@ -1,9 +1,8 @@
 // Parses the messages that a client sends on a WebSocket. socket-session.ts shows the protocol.
-import { isPlainObject } from '@halley/model'
+import { isPlainObject, outlineOf, startOfProperty } from '@halley/model'
 import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
-import { outlineOf, startOfProperty } from '../parsing/outline.ts'
 import { invalid } from '../parsing/read-request.ts'
 import type { RouteDescription } from '../routes/description.ts'
 

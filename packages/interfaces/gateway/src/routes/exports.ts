@@ -1,7 +1,7 @@
 // The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
-import { CodedError, fromJson, isPlainObject, parseKey } from '@halley/model'
+import { CodedError, checkImportText, fromJson, isPlainObject, parseKey } from '@halley/model'
 import type { ExportedObject, ExportedRows, ExportedVersion, ExportPage, HalleyNode } from 'halley'
 import type { CopyStreams } from 'halley/copy-stream'
 import { exportLine } from 'halley/internal'
@@ -135,6 +135,7 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
         ...readOwner(call),
         keepRevisions: call.headers['halley-keep-revisions'] === 'true'
       }
+      checkImportText(call.body?.text ?? '')
       const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
       if (objects === undefined) return importOne(node, one, options)
       return { results: await importAll(node, objects, one, options) }

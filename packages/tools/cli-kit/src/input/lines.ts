@@ -23,6 +23,22 @@ export async function* linesOf(source: AsyncIterable<Uint8Array>): AsyncGenerato
   yield parts.join('')
 }
 
+/** Passes the bytes on. @throws what `tooLong` returns, as soon as a line has more than `maxBytes` */
+export async function* withShortLines(
+  source: AsyncIterable<Uint8Array>,
+  maxBytes: number,
+  tooLong: () => Error
+): AsyncGenerator<Uint8Array> {
+  let length = 0
+  for await (const bytes of source) {
+    // A chunk is far smaller than the limit, so only its unfinished line matters.
+    const lastEnd = Math.max(bytes.lastIndexOf(0x0a), bytes.lastIndexOf(0x0d))
+    length = lastEnd < 0 ? length + bytes.length : bytes.length - lastEnd - 1
+    if (length > maxBytes) throw tooLong()
+    yield bytes
+  }
+}
+
 export function isNotText(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === NOT_TEXT
 }

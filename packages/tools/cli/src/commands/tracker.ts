@@ -25,7 +25,8 @@ import {
   readCode,
   type Target,
   type Terminal,
-  withQuery
+  withQuery,
+  withShortLines
 } from '@halley/cli-kit'
 import { ModelError, showDuration, trimPasted, unlessInvalid } from '@halley/model'
 import { warnAbout } from '@halley/project'
@@ -335,10 +336,15 @@ function addWord(list: HashList, word: string): boolean {
   return list.bytes.length > before
 }
 
+/** A line names one torrent. */
+const LINE_BYTES = 1024 * 1024
+
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
 async function readList(file: string, list: HashList): Promise<void> {
+  const tooLong = () => invalidInput(file, 'has a line that is longer than 1 MiB. Nothing was changed')
   try {
-    for await (const line of linesOf(bytesOf(file))) for (const part of line.split('\r')) list.add(part)
+    for await (const line of linesOf(withShortLines(bytesOf(file), LINE_BYTES, tooLong)))
+      for (const part of line.split('\r')) list.add(part)
   } catch (error) {
     if (isNotText(error)) throw invalidInput(file, 'is not UTF-8; save it as UTF-8. Nothing was changed')
     if (!(error instanceof ModelError)) throw error

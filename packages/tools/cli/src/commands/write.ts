@@ -38,6 +38,7 @@ import {
 } from '@halley/cli-kit'
 import {
   asksAsOwner,
+  checkValueText,
   parseJson,
   type Quorum,
   toJson,
@@ -159,8 +160,14 @@ export function implyOwned(command: Command): void {
   if (command.getOptionValueSource('ownerKey') === 'cli') command.setOptionValue('owned', true)
 }
 
+async function readValueFile(file: string) {
+  const text = await readText(file)
+  checkValueText(text, file)
+  return parseJson(text, file)
+}
+
 async function contentOf({ code: file, value, valueFile }: PutCommand) {
-  const given = valueFile === undefined ? value?.value : parseJson(await readText(valueFile), valueFile)
+  const given = valueFile === undefined ? value?.value : await readValueFile(valueFile)
   return { code: file === undefined ? undefined : await readCode(file), value: given }
 }
 

@@ -10,9 +10,18 @@
 // A file written by hand or by another program may omit both. An object with many rows has further lines before its own
 // (interfaces/library/src/backup/rows.ts).
 
-import { bytesOf, CliError, inputName, invalidInput, isNotText, linesOf, plural } from '@halley/cli-kit'
+import {
+  bytesOf,
+  CliError,
+  inputName,
+  invalidInput,
+  isNotText,
+  linesOf,
+  plural,
+  withShortLines
+} from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
+import { checkImportText, isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import type { Remark, SendToStore } from './sends.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.ts'
 
@@ -44,7 +53,8 @@ export async function* readExport(
       line = parseLine(text)
     } catch (error) {
       if (!(error instanceof ModelError)) throw error
-      throw isInExport && isLast ? cutOff(number) : invalid(file, number, error.message)
+      const mayBeCut = isInExport && isLast && error.code !== 'VALUE_TOO_LARGE'
+      throw mayBeCut ? cutOff(number) : invalid(file, number, error.message)
     }
     const { key } = line
     if (typeof key === 'string') {
@@ -105,6 +115,7 @@ function parseLine(text: string): Record<string, unknown> {
       'VALUE_INVALID',
       "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
     )
+  checkImportText(text)
   const line = parseJsonText(text, 'it')
   if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
   if ('key' in line) parseKey(line.key)
@@ -112,6 +123,9 @@ function parseLine(text: string): Record<string, unknown> {
     throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')
   return line
 }
+
+/** Far more than a node accepts. Without a limit, a file without line ends would be drawn into memory. */
+const LINE_BYTES = 64 * 1024 * 1024
 
 interface NumberedLine {
   readonly number: number
@@ -124,8 +138,10 @@ interface NumberedLine {
 async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
   let number = 0
   let text = ''
+  const tooLong = () =>
+    invalid(file, number + 1, 'it is longer than 64 MiB, and each line has to be one object')
   try {
-    for await (const line of linesOf(uncompressed(file)))
+    for await (const line of linesOf(withShortLines(uncompressed(file), LINE_BYTES, tooLong)))
       for (const next of line.split('\r')) {
         if (text.trim() !== '') yield { number, text, isLast: false }
         number++

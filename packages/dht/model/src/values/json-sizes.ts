@@ -1,0 +1,72 @@
+// Refuses JSON text whose values cannot fit their limit, before it is parsed. The checks are lower
+// bounds: whatever `encodeValue` would accept passes them.
+import { ModelError } from '../errors.ts'
+import { PLAIN_VALUE_BYTES } from '../limits.ts'
+import { outlineOf, partsOf } from './json-outline.ts'
+
+/** The rows of one request may be as large as a value, and each of the 1,000 has a wrapper. */
+const VALUE_ITEMS = PLAIN_VALUE_BYTES + 8_000
+
+/** JSON values outside states and rows, such as timers, in one line or batch of an export. */
+const OTHER_ITEMS = 262_144
+
+/** The start of a form such as `$bytes` (json-format.ts), with the type that follows `$object`. */
+const FORM = /"\$(?:bytes|bigint|number|object)"\s*:(?:\s*\[\s*"(Map|Set|Date)")?/g
+
+/**
+ * Checks the text of one value.
+ * @param what its name in the error message
+ * @throws ModelError VALUE_TOO_LARGE
+ */
+export function checkValueText(text: string, what: string): void {
+  if (text.length <= VALUE_ITEMS) return
+  const { values } = outlineOf(text)
+  if (values <= VALUE_ITEMS || values - wrappersIn(text) <= VALUE_ITEMS) return
+  const message = `${what} has ${values} JSON values, which do not fit into ${PLAIN_VALUE_BYTES} bytes`
+  throw new ModelError('VALUE_TOO_LARGE', message, { used: values, allowed: PLAIN_VALUE_BYTES })
+}
+
+/** An upper bound for the JSON values that take no byte when they are encoded. */
+function wrappersIn(text: string): number {
+  let wrappers = 0
+  for (const [, type] of text.matchAll(FORM)) {
+    if (type === undefined) wrappers += 1
+    // The pairs of a Map take no byte either, but fewer than 60 keys are too short to make up for that.
+    else wrappers += type === 'Map' ? 64 : 3
+  }
+  return wrappers
+}
+
+/**
+ * Checks a line of an export, or the body of an import, which may list several of them as `objects`.
+ * @throws ModelError VALUE_TOO_LARGE
+ */
+export function checkImportText(text: string): void {
+  if (text.length <= OTHER_ITEMS) return
+  const { values } = outlineOf(text)
+  if (values <= OTHER_ITEMS) return
+  const used = values - checkContents(text, 0, ['objects', 'versions'])
+  if (used <= OTHER_ITEMS) return
+  const message = `there are ${used} JSON values outside "value" and "rows"; at most ${OTHER_ITEMS} are allowed`
+  throw new ModelError('VALUE_TOO_LARGE', message, { used, allowed: OTHER_ITEMS })
+}
+
+/**
+ * Checks the states and rows of the object that begins at `from`, and returns their JSON values.
+ * @param lists the properties that may list further such objects, the outermost first
+ */
+function checkContents(text: string, from: number, lists: readonly string[]): number {
+  let found = 0
+  for (const { name = '', start, end, values } of partsOf(text, from)) {
+    if (name === 'value' || name === 'rows') {
+      checkValueText(text.slice(start, end), `"${name}"`)
+      // The property itself is left to the other limit, which thus bounds their number.
+      found += values - 1
+    } else if (lists.includes(name)) {
+      const inner = lists.slice(lists.indexOf(name) + 1)
+      for (const item of partsOf(text, start))
+        if (item.values > 1) found += checkContents(text, item.start, inner)
+    }
+  }
+  return found
+}
