@@ -72,6 +72,8 @@ test('a file that can be read in two ways, or in none, is refused with the cause
     [`x,y,z\n${PAIRS}`, /:1: 'x y z' is no pair and no header; .* from,to,rtt/],
     [',40,90\n40,,70\n90,70,\n', /:1: this row may hold names or round trips/],
     [`${'1,'.repeat(10_001)}1\n"`, /:1: the row has 10002 cells; allowed are 10000 hosts/],
+    // The NUL would give another error if the whole file were decoded first.
+    [`${'1,'.repeat(10_001)}1${'\n'.repeat(300)}\0`, /:1: the row has 10002 cells/],
     ['from,to,rtt min,rtt max\na,b,1,2\n', /name the round trips rtt/],
     ['host,a,b,c\na,0,1,2\nb,1,0,2\nd,1,2,0\n', /4 columns and 3 rows, and none for 'c'/],
     ['0,1.5,2,\n1.5,0,3,\n2,3,0,\n4,5,6,\n', /:1: '1.5' in column 2 is no host/],

@@ -7,6 +7,7 @@ import { plainNumber } from '../spreadsheet/numbers.ts'
 import {
   cellsOf,
   findHeader,
+  HEAD_LINES,
   headOf,
   type Row,
   readRows,
@@ -67,15 +68,16 @@ const UNIT_IN_TITLE = /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?
 
 /** Finds the table in a file, and gives it to `read`. @throws RangeError, which names the file */
 export function readDataFile<T>(path: string, shape: Shape, log: DataLog, read: (table: DataTable) => T): T {
-  const text = decodeText(readFileSync(path))?.normalize('NFKC').replace(/\r\n?/g, '\n')
-  if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
+  const bytes = readFileSync(path)
   try {
-    const start = findStart(text, shape)
+    // The text of a matrix with too many hosts may not fit into the heap, so its head is checked first.
+    const start = findStart(textOf(firstLines(bytes), path), shape)
     if (start.cells.length > MAX_HOSTS + 1)
       throw new TableError(
         start.line,
         `the row has ${start.cells.length} cells; allowed are ${MAX_HOSTS} hosts`
       )
+    const text = textOf(bytes, path)
     const all = readRows(text, start, isComment)
     for (const row of all) checkQuotes(row, start)
     const hidden = all.filter(
@@ -91,6 +93,22 @@ export function readDataFile<T>(path: string, shape: Shape, log: DataLog, read: 
   } catch (error) {
     throw error instanceof TableError ? new RangeError(`${path}:${error.line}: ${error.message}`) : error
   }
+}
+
+/** @throws RangeError */
+function textOf(bytes: Uint8Array, path: string): string {
+  const text = decodeText(bytes)
+  if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
+  return text.normalize('NFKC').replace(/\r\n?/g, '\n')
+}
+
+function firstLines(bytes: Buffer): Buffer {
+  let end = 0
+  for (let lines = 0; lines < HEAD_LINES; lines++) {
+    end = bytes.indexOf('\n', end) + 1
+    if (end === 0) return bytes
+  }
+  return bytes.subarray(0, end)
 }
 
 function isComment({ cells: [first = ''] }: Pick<Row, 'cells'>): boolean {

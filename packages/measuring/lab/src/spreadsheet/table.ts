@@ -30,7 +30,7 @@ export class TableError extends RangeError {
 export const SEPARATORS: readonly string[] = [',', ';', '\t', '|']
 
 /** A table begins within this many lines. */
-const HEAD_LINES = 200
+export const HEAD_LINES = 200
 /** Without a limit, one missing quote would draw a whole stream into memory. */
 const ROW_BYTES = 1_000_000
 const TOTAL = /^(?:(?:grand )?totals?|sum):?$/i
