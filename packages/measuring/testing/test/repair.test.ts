@@ -145,7 +145,7 @@ test('siblings that are too much work together are merged in pairs', async () =>
 test('siblings with too many timers become as few as possible, and one once those have run', async () => {
   await using all = await begin()
   await all.west.put('list', { code: list(), ...asOwner })
-  await all.splitUntil(17, 9)
+  await all.splitUntil(16, 9)
   await all.west.deploy('list', { code: list(MERGE), ...asOwner })
   await all.network.advance('10s')
   assert.equal(all.siblings(), 2)
