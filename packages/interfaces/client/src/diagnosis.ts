@@ -1,5 +1,6 @@
 // Finds out why a node cannot be reached. A WebSocket never says why it did not open, whereas `fetch` names the cause: a refused
 // connection, an unknown host, or a certificate that is not trusted.
+import { ownConnection } from './dispatcher.ts'
 import { HalleyError } from './errors.ts'
 
 const PROBE_MS = 4_000
@@ -20,6 +21,7 @@ export class Diagnosis {
     this.#causes.set(node, undefined)
     const { signal } = this.#probes
     fetch(`${node}/healthz`, {
+      ...ownConnection(),
       method: 'HEAD',
       redirect: 'manual',
       signal: AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)])

@@ -2,6 +2,7 @@
 // node stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
 // request arrives.
 import { steadyMs } from '@halley/clock'
+import { ownConnection, type TcpSocket } from './dispatcher.ts'
 import { errorOf, HalleyError } from './errors.ts'
 
 export interface Reply {
@@ -75,6 +76,8 @@ export class Link<Request extends LinkRequestOptions> {
   /** How many of the requests in `sent` have a timeout: all but watches and those that wait for a later reply. */
   load = 0
   readonly #socket: WebSocket
+  /** The socket below the WebSocket. Only Node.js reveals it. */
+  #tcp: TcpSocket | undefined
   readonly #node: string
   readonly #events: Events<Request>
   #isFinishing = false
@@ -96,7 +99,13 @@ export class Link<Request extends LinkRequestOptions> {
   constructor(node: string, token: string | undefined, events: Events<Request>) {
     this.#node = node
     this.#events = events
-    const socket = new WebSocket(`${node.replace(/^http/, 'ws')}/v1/socket`, PROTOCOLS)
+    const own = ownConnection((tcp) => {
+      this.#tcp = tcp
+    })
+    const url = `${node.replace(/^http/, 'ws')}/v1/socket`
+    // Node.js takes options in place of the subprotocols, which the types of browsers do not know.
+    const options: unknown = own ? { ...own, protocols: PROTOCOLS } : PROTOCOLS
+    const socket = new WebSocket(url, options as string[])
     this.#socket = socket
     socket.onopen = () => {
       this.isOpen = true
@@ -144,6 +153,9 @@ export class Link<Request extends LinkRequestOptions> {
 
   close(): void {
     this.#socket.close()
+    // A silent node never finishes the close handshake, and its socket would keep the program alive.
+    const tcp = this.#tcp
+    if (tcp) setTimeout(() => tcp.destroy(), TIMEOUTS.pong).unref()
   }
 
   /** Abandons a node that is silent: it may be paused, or the network may be cut. */
@@ -202,6 +214,7 @@ export class Link<Request extends LinkRequestOptions> {
   /** Does not wait for the close handshake, which a silent node would never finish. */
   #giveUp(): void {
     this.#socket.close()
+    this.#tcp?.destroy()
     this.#end()
   }
 
