@@ -104,6 +104,14 @@ export function isWeakKey(publicKey: string): boolean {
   return SMALL_ORDER.test(publicKey)
 }
 
+/**
+ * Whether the signature's first half, R, is a point of small order. No honest signer makes one.
+ * RFC 8032 permits it, but many implementations refuse it, as Node.js 26 does.
+ */
+export function isWeakSignature(signature: string): boolean {
+  return SMALL_ORDER.test(signature)
+}
+
 /** The owner of a key such as `OWNER/NAME`. Undefined if the key has another form. */
 export function ownerOf(key: string): string | undefined {
   const owner = key.slice(0, PUBLIC_KEY_CHARACTERS)

@@ -1,6 +1,7 @@
 // Creates users, and signs and verifies with their Ed25519 keys. Browsers offer Web Crypto only to pages from HTTPS or localhost, and had no
 // Ed25519 before 2025. Without it, as on a phone that opens a development server, a JavaScript library is the fallback. That is slower, and
 // cannot promise constant time.
+import { isWeakSignature } from '@halley/model/entries'
 import * as ed25519 from '@noble/ed25519'
 import { sha256, sha512 } from '@noble/hashes/sha2.js'
 import { HalleyError } from './errors.ts'
@@ -44,15 +45,15 @@ function pairInPem(text: string): string[] | undefined {
 }
 
 /** @throws Error if the key or the signature is malformed */
-export function verify(publicKey: Bytes, signature: Bytes, data: Bytes): Promise<boolean> {
-  return withFallback(
-    async (subtle) => {
-      const key = await subtle.importKey('raw', publicKey, 'Ed25519', false, ['verify'])
-      return subtle.verify('Ed25519', key, signature, data)
-    },
-    // The rules of RFC 8032, which Web Crypto follows too.
-    () => ed25519.verify(signature, data, publicKey, { zip215: false })
-  )
+export async function verify(publicKey: Bytes, signature: Bytes, data: Bytes): Promise<boolean> {
+  // The rules of RFC 8032.
+  const portable = () => ed25519.verify(signature, data, publicKey, { zip215: false })
+  // Runtimes disagree about such a signature, and a stored owned key may have one.
+  if (isWeakSignature(toBase64Url(signature))) return portable()
+  return withFallback(async (subtle) => {
+    const key = await subtle.importKey('raw', publicKey, 'Ed25519', false, ['verify'])
+    return subtle.verify('Ed25519', key, signature, data)
+  }, portable)
 }
 
 /** The public and the private key, as a JWK has them. */

@@ -6,7 +6,7 @@ import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/
 import { zeroNonceSigner } from '../../../../test/support/small-order.ts'
 import { LIMIT_MS } from '../../../../test/support/wait.ts'
 import { createUser, ownedKeys, type RuleChanges, type User } from '../src/index.ts'
-import { sign } from '../src/owned/cryptography.ts'
+import { Signatures, sign } from '../src/owned/cryptography.ts'
 
 const validator = `export default {
   onValidate: ({ value, deleted }) => deleted ?? (typeof value?.text === 'string' && value.text.length <= 280)
@@ -282,6 +282,21 @@ test("a record stays valid if a guest's signature has a point of small order, wh
   await plant(key, [...held, { ...entry, signature: guest.sign(signedText(key, entry)) }])
   const authors = (await home.node.owned.read(key, { everyHome: true })).map(({ author }) => author)
   assert.deepEqual(authors.sort(), [ann.id, bob.id, guest.key].sort())
+})
+
+test("a writer's signature with a point of small order is refused, and one that is stored is read", async () => {
+  const writer = zeroNonceSigner()
+  const key = await newBook({ writers: [writer.key] })
+  const entry = { ...(await entryOf(eve, key, {})), author: writer.key }
+  const signed = { ...entry, signature: writer.sign(signedText(key, entry)) }
+  assert.deepEqual(await costOf(() => put(key, [signed])), ['SIGNATURE_INVALID', 0, 0])
+
+  const [rules] = await home.node.owned.read(key)
+  await plant(key, [rules as SignedEntry, signed])
+  const { entries, forged } = await as(ann).get(key)
+  assert.deepEqual([entries.map(({ author }) => author), forged], [[writer.key], 0])
+  assert.equal(await put(key, [signed, await entryOf(ann, key, {})]), 'stored')
+  assert.equal(await new Signatures().isValid(key, { ...signed, body: '"altered"' }), false)
 })
 
 test('a new validator that throws on a stored entry is refused, and one that returns false removes it', async () => {

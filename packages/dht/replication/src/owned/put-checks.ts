@@ -1,7 +1,7 @@
 // Checks a put to an owned key, whose entries are signed by their authors (verifier.ts). The client's node runs these cheap
 // checks before it spends a signature check or a validator on the put. A guest is an author whom the owner has not listed as a writer.
 //
-// Some limits hold only here: the number of guests' entries in one put, weak keys, padding, and `guestBytes`.
+// Some limits hold only here: the number of guests' entries in one put, weak keys and signatures, padding, and `guestBytes`.
 // The key's replicas (homes) must not apply them, or their copies would differ for ever: which of a guest's
 // entries exceeds its share depends on the order of arrival, and stored records may exceed these limits.
 import {
@@ -10,6 +10,7 @@ import {
   GUEST_ENTRIES_PER_PUT,
   guestsOf,
   isWeakKey,
+  isWeakSignature,
   type Key,
   latestEntries,
   ModelError,
@@ -44,6 +45,8 @@ export function refusalOfPut(
   put: readonly SignedEntry[]
 ): Failure | undefined {
   if (put.some(({ author }) => isWeakKey(author))) return WEAK_KEY
+  const known = new Set(held.map(({ signature }) => signature))
+  if (put.some(({ signature }) => isWeakSignature(signature) && !known.has(signature))) return WEAK_SIGNATURE
   const rules = rulesOf([...held, ...put])
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
@@ -53,7 +56,6 @@ export function refusalOfPut(
   if (stranger !== undefined) return notAWriter(stranger)
   const latest = new Set(latestEntries([...held, ...put]).map(({ signature }) => signature))
   if (put.some(({ signature }) => !latest.has(signature))) return SUPERSEDED
-  const known = new Set(held.map(({ signature }) => signature))
   const ofGuests = put.filter((entry) => standing(entry) === 'guest' && !known.has(entry.signature))
   if (ofGuests.length > GUEST_ENTRIES_PER_PUT) return tooMany(ofGuests.length)
   return refusalForRoom(key, held, put) ?? (ofGuests.some(isPadded) ? PADDED : undefined)
@@ -105,6 +107,12 @@ function isPadded({ kind, body }: SignedEntry): boolean {
 const WEAK_KEY: Failure = {
   code: 'SIGNATURE_INVALID',
   message: 'the author of an entry is a public key of small order, for which anybody can sign'
+}
+
+const WEAK_SIGNATURE: Failure = {
+  code: 'SIGNATURE_INVALID',
+  message:
+    'the signature of an entry begins with a point of small order, which readers may refuse; derive its nonce as RFC 8032 says'
 }
 
 const PADDED: Failure = {
