@@ -91,9 +91,22 @@ export function isPure(): boolean
 /** Whether the module's top level runs. */
 export function isLoading(): boolean
 
+/** The bytes before the end, the limit or the first error (../web/byte-text.ts). */
+export type Decoded = [bytes: Uint8Array, read: number, error: string | null]
+
 /** Runs one of the host's operations (../web/operations.ts). Null means that the input is invalid. */
 export function host(name: 'random', length: number, draw: number): Uint8Array
 export function host(name: 'atob' | 'btoa' | 'encoding', text: string): string | null
+export function host(name: 'toBase64', bytes: Uint8Array, isUrl: boolean, omitsPadding: boolean): string
+export function host(name: 'toHex', bytes: Uint8Array): string
+export function host(
+  name: 'fromBase64',
+  text: string,
+  room: number,
+  isUrl: boolean,
+  lastChunk: string
+): Decoded
+export function host(name: 'fromHex', text: string, room: number): Decoded
 export function host(name: 'encode', text: string): Uint8Array
 export function host(name: 'encodeInto', text: string, room: number): [read: number, bytes: Uint8Array]
 export function host(

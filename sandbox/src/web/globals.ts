@@ -3,7 +3,15 @@
 // replace or shadow.
 //
 // The default export of a script holds its globals. ../guest/host.d.ts declares the services that it can import.
-import { declaredRules, isWorkflow, meaningOf, RULES, requestedGroups } from '@halley/model'
+import {
+  BYTE_METHODS,
+  declaredRules,
+  isBundle,
+  isWorkflow,
+  meaningOf,
+  RULES,
+  requestedGroups
+} from '@halley/model'
 import { guestScript } from '../guest/scripts.ts'
 import { readStreamsLibrary } from './streams-library.ts'
 
@@ -23,7 +31,7 @@ const GROUPS = [
  * (packages/dht/model/src/bundle.ts). Later ones may use earlier ones.
  */
 const ON_REQUEST = [
-  ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url'],
+  ...['intl', 'random', 'subtle', 'scope', 'events', 'encoding', 'url', 'uint8array'],
   ...['streams', 'blob', 'http', 'fetch', 'reads', 'run']
 ]
 
@@ -49,7 +57,9 @@ export interface Globals {
 
 /** The globals that the code mentions or asks for, under the rules that it declares (packages/dht/model/src/rules.ts). */
 export function globalsFor(code: string): Globals {
-  const mentioned = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
+  const mentioned: string[] = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
+  // Packages test for these methods, so a bundle has to ask for them. Plain code has no bundler to do that.
+  if (!isBundle(code) && BYTE_METHODS.test(code)) mentioned.push('uint8array')
   const requested = requestedGroups(code)
   const groups = [...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])]
   const rules = declaredRules(code)

@@ -4,6 +4,7 @@
 // step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
 import type { Value } from '../values/value.ts'
+import { fromBase64, fromHex } from './byte-text.ts'
 import { parseMultipart, parseUrlencoded } from './forms.ts'
 import { intl } from './intl.ts'
 import { operateForRun } from './runs.ts'
@@ -52,6 +53,16 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return orNull(() => atob(text))
     case 'btoa':
       return orNull(() => btoa(text))
+    case 'toBase64': {
+      const alphabet = second === true ? 'base64url' : 'base64'
+      return first instanceof Uint8Array ? first.toBase64({ alphabet, omitPadding: third === true }) : null
+    }
+    case 'toHex':
+      return first instanceof Uint8Array ? first.toHex() : null
+    case 'fromBase64':
+      return fromBase64(text, countOf(second), third === true, fourth)
+    case 'fromHex':
+      return fromHex(text, countOf(second))
     case 'encode':
       return new TextEncoder().encode(text)
     case 'encodeInto': {

@@ -60,6 +60,9 @@ export function requestedGroups(code: string): string[] {
   return /^\/\/ halley globals: (.*)$/m.exec(code)?.[1]?.split(' ') ?? []
 }
 
+/** The methods of Uint8Array for base64 and hex, which are the group `uint8array`. */
+export const BYTE_METHODS = /\b(?:to|from|setFrom)(?:Base64|Hex)\b/
+
 /** Whether the code has `Intl`, and methods that follow a locale. */
 export function hasIntl(code: string): boolean {
   return requestedGroups(code).includes('intl')

@@ -9,6 +9,8 @@ it('a bundle asks only for what it may use', async (t) => {
     ['const self = 1; return self', undefined],
     ["return (5)['toLocaleString']()", 'intl'],
     ['return globalThis.crypto?.subtle', 'random subtle'],
+    ['return new Uint8Array(1).toHex()', 'uint8array'],
+    ['const toHex = String; return toHex(1)', undefined],
     ['return [self, new AbortController()]', 'scope events dom']
   ]) {
     const code = await bundled(t, { 'a.js': `export default class { a() { ${body} } }` })

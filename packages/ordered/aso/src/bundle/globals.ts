@@ -2,6 +2,7 @@
 // because they would change the meaning of code that is deployed already: `typeof Intl` would no longer be 'undefined', and `localeCompare` would sort differently.
 
 import type { Node } from '@babel/types'
+import { BYTE_METHODS } from '@halley/model'
 import { declaredIn } from '../syntax/scopes.ts'
 import { lastNameIn, walk } from '../syntax/tree.ts'
 
@@ -15,6 +16,7 @@ const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegEx
   subtle: [/^CryptoKey$/, /^subtle$/],
   scope: [/^(?:self|DOMException|performance|queueMicrotask)$/, /^(?:captureStackTrace|fromAsync)$/],
   events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/],
+  uint8array: [new RegExp(`^${BYTE_METHODS.source}$`)],
   // The symbol under which the `crdt` of 'halley-dht/object' finds the sandbox's types (../guest/crdt.js).
   crdt: [/^halley\.crdt$/]
 }

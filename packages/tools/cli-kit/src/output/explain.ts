@@ -72,7 +72,7 @@ const ADVICE: readonly Advice[] = [
   ),
   missing('module|exports', 'write the object as an ES module: export default { … }'),
   missing('require', NO_IMPORTS),
-  missing('Buffer', 'use Uint8Array for bytes, TextEncoder for text, and btoa for base64'),
+  missing('Buffer', 'use Uint8Array for bytes, with its toBase64 and toHex, and TextEncoder for text'),
   missing(
     'Intl|crypto',
     'only bundles have it; put or deploy the file again with this version of the command, or with readObject. A workflow has no Intl'
