@@ -248,7 +248,7 @@ export const FAILURES = {
       '`halley inspect KEY` shows its owner. The object may have changed hands, or a stranger may have taken its key.'
   },
   PRECONDITION_FAILED: {
-    means: 'a condition of the put or delete does not hold, and nothing was written; details: found',
+    means: 'a condition of the request does not hold, and nothing was written; details: found',
     advice: 'Get the object again, and decide from its current state.'
   },
   SIBLINGS_FULL: {

@@ -57,6 +57,8 @@ export interface Call {
   readonly signal: () => AbortSignal
   /** Whether the client has disconnected, or has cancelled the request. Absent for a request of this process. */
   readonly isGone?: () => boolean
+  /** After `isGone`, over HTTP: finds out whether the client has closed only its sending side. */
+  readonly isReceiving?: () => Promise<boolean>
   /** Tells the client that a method has run, and will reply later. Absent unless the client has asked for such messages (adapters/socket-frames.ts). */
   readonly onWaiting?: (() => void) | undefined
 }

@@ -1,6 +1,5 @@
 // Two short waits, measured in iterations (rounds) of the event loop, that requests make before they reach the node: one batches gets, and
 // the other drops writes whose client has disconnected.
-import type { Socket } from 'node:net'
 
 let ending: Promise<void> | undefined
 
@@ -38,7 +37,3 @@ export function afterDisconnects(then: () => void): void {
 }
 
 let waiting: (() => void)[] = []
-
-export function isGone(socket: Socket): boolean {
-  return socket.destroyed || socket.readableEnded
-}

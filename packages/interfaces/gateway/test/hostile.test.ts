@@ -176,8 +176,24 @@ const RAW: readonly (readonly [bytes: string, status: number, code: string])[] =
     'PUT /v1/objects/k HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n',
     400,
     'HTTP_INVALID'
-  ]
+  ],
+  ['GET /healthz HTTP/1.1\r\nHost: localhost\r\nhOST: localhost\r\n\r\n', 400, 'HTTP_INVALID'],
+  ['GET /healthz HTTP/1.1\r\nHost: a@localhost\r\n\r\n', 400, 'HTTP_INVALID'],
+  [
+    'GET /v1/socket HTTP/1.1\r\nHost: localhost\r\nHost: b\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n',
+    400,
+    'HTTP_INVALID'
+  ],
+  [codedPut('1.1', 'gzip, chunked'), 501, 'CODING_UNSUPPORTED'],
+  [codedPut('1.1', 'gzip\r\nTransfer-Encoding: chunked'), 501, 'CODING_UNSUPPORTED'],
+  [codedPut('1.1', 'gzip'), 400, 'HTTP_INVALID'],
+  [codedPut('1.0', 'chunked'), 400, 'HTTP_INVALID']
 ]
+
+function codedPut(version: string, coding: string): string {
+  const head = `PUT /v1/objects/k HTTP/${version}\r\nHost: localhost\r\nContent-Type: application/json`
+  return `${head}\r\nTransfer-Encoding: ${coding}\r\n\r\nb\r\n{"value":1}\r\n0\r\n\r\n`
+}
 
 test('bytes that are not HTTP get one answer, and the connection is closed', async (t) => {
   const { raw, ask, faults } = await served(t)

@@ -100,6 +100,9 @@ test('a page', async (t) => {
     const { headers } = await page('/')
     assert.equal(headers['cache-control'], 'no-cache')
     assert.equal((await page('/', { 'if-none-match': `W/${headers.etag}` })).status, 304)
+    const statusIf = async (tag: unknown) => (await page('/', { 'if-match': String(tag) })).status
+    const tags = [headers.etag, '*', '"other"', `W/${headers.etag}`]
+    assert.deepEqual(await Promise.all(tags.map(statusIf)), [200, 200, 412, 412])
     assert.deepEqual((await page('/film.mp4')).body, video)
     assert.deepEqual(
       (await page('/film.mp4', { range: 'bytes=524000-524999' })).body,

@@ -1,4 +1,4 @@
-// HEAD requests at a real node: they use nothing up, and give away nothing that a get would have to pay for.
+// HEAD requests and If-Match at a real node: they use nothing up, and give away nothing that a get would have to pay for.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
@@ -69,4 +69,35 @@ test('an object that gets an onGet in the middle of a HEAD request is not used u
   }
   assert.ok('isWithheld' in (await peek(swapping, 'swapped', { payload: 'sesame' })))
   assert.equal((await node.get('swapped', { payload: 'sesame' })).value, 'swordfish')
+})
+
+test('a get with If-Match is answered only in the state that it names', async () => {
+  for (const [path, store] of [
+    ['objects', node],
+    ['ordered', node.ordered]
+  ] as const) {
+    const send = (method: string, key: string, tag: unknown) =>
+      ask(gateway.url, method, `/v1/${path}/${key}`, { headers: { 'If-Match': String(tag) } })
+    await store.set('colour', 'red')
+    const old = (await send('GET', 'colour', '*')).headers.etag
+    await store.set('colour', 'blue')
+    const { etag } = (await send('GET', 'colour', '*')).headers
+    for (const method of ['GET', 'HEAD']) {
+      const tags = [etag, `${old}, ${etag}`, old, `W/${etag}`, '"other"']
+      const statuses = await Promise.all(tags.map(async (tag) => (await send(method, 'colour', tag)).status))
+      assert.deepEqual(statuses, [200, 200, 412, 412, 412])
+      assert.equal((await send(method, 'absent', etag)).status, 404)
+    }
+    assert.equal((await send('GET', 'colour', etag)).json.value, 'blue')
+
+    // A refused get draws no ticket.
+    const { context } = await store.put('tickets', {
+      code: 'export default { n: 0, onGet() { return ++this.n } }'
+    })
+    assert.equal((await send('GET', 'tickets', '"other"')).json.error.code, 'PRECONDITION_FAILED')
+    const first = await send('GET', 'tickets', context)
+    assert.equal(first.json.value, 1)
+    assert.equal((await send('GET', 'tickets', context)).status, 412)
+    assert.equal((await send('GET', 'tickets', first.headers.etag)).json.value, 2)
+  }
 })

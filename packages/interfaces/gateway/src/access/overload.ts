@@ -26,7 +26,7 @@ const WAITING_SHARE = 0.75
 // The errors are created once, because a stack trace would be a large part of a refusal's cost.
 const ERRORS = {
   refused: new HalleyError('BUSY', 'this node gets more requests than its CPU can serve; nothing was done'),
-  gone: new HalleyError('BUSY', 'the client left while its request waited; nothing was done')
+  gone: new HalleyError('BUSY', 'the client closed its connection while its request waited; nothing was done')
 }
 
 /** Whether the request was dropped because its client had left. That is no sign of overload. */
@@ -83,10 +83,10 @@ export class Overload {
   }
 
   async #serve(route: Route, call: Call): Promise<Answer> {
-    // The adapters check the client of every write. That of a read is checked only after a wait, because it may merely have closed its sending side.
+    // The adapters check the client of every write. That of a read is checked only after a wait, because the check costs time.
     if (route.method === 'GET' && (this.#isAcceptingLate || this.#load.unreadMs >= BEHIND_MS)) {
       await pendingDisconnects()
-      if (call.isGone?.()) throw ERRORS.gone
+      if (call.isGone?.() && !(await call.isReceiving?.())) throw ERRORS.gone
     }
     const ended = this.#tryStart() ?? (await this.#wait(call))
     try {

@@ -32,6 +32,10 @@ export async function asEventStream(
   // The headers wait for the first state, so that a refused watch gets an error status.
   const first = await changes.next()
   if (first.done) throw new HalleyError('STOPPING', 'this node is shutting down')
+  // A watch may be silent for long, so it would notice late that its client has left. It ends at the FIN.
+  const { socket } = request
+  if (socket.readableEnded) socket.destroy()
+  else socket.once('end', () => socket.destroy())
   const heartbeatMs = readHeartbeat(request)
   const last = request.headers['last-event-id']
   const texts = formatEvents(first.value, withHeartbeats(changes, heartbeatMs), last, onFault)
@@ -43,7 +47,7 @@ export async function asEventStream(
       'content-type': EVENT_STREAM,
       'halley-heartbeat': String(heartbeatMs)
     },
-    content: Readable.from(metered(texts, connections, request.socket), { objectMode: false })
+    content: Readable.from(metered(texts, connections, socket), { objectMode: false })
   }
 }
 

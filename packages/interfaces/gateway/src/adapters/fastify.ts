@@ -15,9 +15,10 @@ import { bodyLimitOf, bodyTooLarge } from '../access/sizes.ts'
 import { Credential } from '../access/tokens.ts'
 import { type Answer, type Body, type Call, type Route, splitUrl } from '../call.ts'
 import { deliverEarlyAnswers } from '../connections/early-answers.ts'
+import { isReceiving, mayBeGone } from '../connections/half-close.ts'
 import { chargeMemory } from '../connections/request-limits.ts'
 import { opensSocket } from '../connections/upgrades.ts'
-import { isGone, pendingDisconnects } from '../event-loop.ts'
+import { pendingDisconnects } from '../event-loop.ts'
 import { stringify } from '../json-text.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
@@ -61,8 +62,8 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
 function dropAbandonedWrites(app: FastifyInstance): void {
   app.addHook('preHandler', ({ method, raw: { socket } }, reply, done) => {
     if (method === 'GET' || method === 'HEAD') return done()
-    void pendingDisconnects().then(() => {
-      if (!isGone(socket)) return done()
+    void pendingDisconnects().then(async () => {
+      if (!mayBeGone(socket) || (await isReceiving(socket))) return done()
       reply.hijack()
       socket.destroy()
     })
@@ -122,7 +123,8 @@ function toCall(reply: FastifyReply, about: RouteDescription, { tokens }: Endpoi
     connection: request.socket,
     isVisitor,
     requireRight,
-    isGone: () => isGone(request.socket),
+    isGone: () => mayBeGone(request.socket),
+    isReceiving: () => isReceiving(request.socket),
     signal: () => disconnectSignal(reply.raw)
   }
 }

@@ -1,10 +1,12 @@
 // Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them
 // all at once, and keep every answer in memory until the client has read the earlier ones.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
+import { allowHalfClose, probeAfterFin } from './half-close.ts'
 
 /** The memory that Node.js uses for a queued request, in addition to its headers. */
 const REQUEST_BYTES = 4_096
@@ -19,6 +21,13 @@ export function afterAnswers(connection: Connection, then: () => void): void {
   else last.once('close', () => last.req.socket.writable && then())
 }
 
+function trackResponses(connection: Connection, socket: Socket): Set<ServerResponse> {
+  const responses = new Set<ServerResponse>()
+  unsent.set(connection, responses)
+  probeAfterFin(socket, () => responses.values().next().value)
+  return responses
+}
+
 export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
@@ -27,11 +36,12 @@ export function serveInOrder(app: FastifyInstance, connections: Connections, ser
       connections.fail(connection, error)
     }
   }
+  allowHalfClose(app.server)
   app.server.off('request', app.routing)
   app.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const connection = connections.of(request.socket)
-    const responses = unsent.get(connection) ?? new Set()
-    unsent.set(connection, responses.add(response))
+    const responses = unsent.get(connection) ?? trackResponses(connection, request.socket)
+    responses.add(response)
     connection.requests++
     response.on('close', () => {
       responses.delete(response)

@@ -9,6 +9,7 @@ import { errorAnswer } from '../errors/error-answers.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
+import { framingError } from './framing.ts'
 import { afterAnswers } from './pipelining.ts'
 import { asksForSocket } from './upgrades.ts'
 
@@ -29,7 +30,7 @@ export function createServer(
     connectionsCheckingInterval: slowCheckMs,
     shouldUpgradeCallback: asksForSocket
   }
-  return fastify({
+  const app = fastify({
     bodyLimit: BODY_LIMITS.usual.bytes,
     requestTimeout: requestMs,
     keepAliveTimeout: keepAliveMs,
@@ -49,6 +50,14 @@ export function createServer(
     // See `answerClientErrors`.
     clientErrorHandler: () => {}
   })
+  // The fast path needs no check, because it takes only requests with the headers of one that has passed.
+  app.addHook('onRequest', ({ raw }, reply, done) => {
+    const error = framingError(raw)
+    if (error === undefined) return done()
+    const { status, body } = errorAnswer(error, onFault)
+    reply.code(status).header('connection', 'close').send(body)
+  })
+  return app
 }
 
 /** Ends connections that fail before they yield a request. If the client can still read, it is told why. */

@@ -78,8 +78,12 @@ export const GATEWAY_ERRORS = {
     advice: 'Try again over a better connection.'
   },
   HTTP_INVALID: {
-    means: 'the bytes on the connection are not HTTP/1.1',
+    means: 'the bytes on the connection are not valid HTTP/1.1, such as a request with two `Host` headers',
     advice: 'Use HTTP/1.1, with TLS only if the node has a certificate.'
+  },
+  CODING_UNSUPPORTED: {
+    means: 'the request has a `Transfer-Encoding` besides `chunked`, such as `gzip`',
+    advice: 'Send the body uncompressed.'
   },
   INTERNAL: {
     means: 'an unexpected error in the node',

@@ -122,7 +122,8 @@ export const STATUSES = {
   RECORD_INVALID: 500,
   MESSAGE_INVALID: 500,
   MEMBERSHIP_INVALID: 500,
-  // The node has no identity provider, or cannot read indexes.
+  // The node has no identity provider, cannot read indexes, or cannot decode the body.
+  CODING_UNSUPPORTED: 501,
   SIGN_IN_UNSUPPORTED: 501,
   INDEX_UNSUPPORTED: 501,
   // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on

@@ -3,6 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyRequest } from 'fastify'
 import { type Answer, splitUrl } from '../call.ts'
+import { parseTags } from '../parsing/tags.ts'
 import { isCompressible, mediaTypeOf } from './media-types.ts'
 import type { Page, Resource } from './page.ts'
 import { type Encoding, type Site, tagOf } from './site.ts'
@@ -95,6 +96,7 @@ async function fileAnswer(
     etag,
     ...(mayCompress && { vary: own.vary === undefined ? 'Accept-Encoding' : `${own.vary}, Accept-Encoding` })
   }
+  if (!isMatch(headers['if-match'], etag)) return plain(412, 'The file has changed.')
   if (headers['if-none-match']?.includes(etag) || headers['if-none-match'] === '*')
     return { status: 304, headers: cached }
   const bytes = await site.read(file, encoding)
@@ -111,6 +113,12 @@ async function fileAnswer(
   if (first > last) return { status: 416, headers: { 'content-range': `bytes */${content.length}` } }
   const part = { ...described, 'content-range': `bytes ${first}-${last}/${content.length}` }
   return { status: 206, headers: part, content: content.subarray(first, last + 1) }
+}
+
+/** Whether an If-Match, if there is one, permits the answer with this ETag. */
+function isMatch(header: string | undefined, etag: string): boolean {
+  const tags = parseTags(header ?? '*')
+  return tags === '*' || tags.some(({ text, weak }) => !weak && `"${text}"` === etag)
 }
 
 function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders): Encoding {

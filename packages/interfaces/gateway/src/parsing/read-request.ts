@@ -291,6 +291,12 @@ function readContexts(
     .filter((context) => unlessInvalid(() => decodeContext(key, context)) !== undefined)
 }
 
+/** Whether the request's If-Match, if it has one, names the state with this context. */
+export function matchesContext(call: Call, context: string): boolean {
+  const contexts = readContexts(call, decodeHeader(call, 'if-match'), ({ weak }) => !weak) ?? '*'
+  return contexts === '*' || contexts.includes(context)
+}
+
 /** Whether If-None-Match says that the client already has the answer with this tag. */
 export function hasTag(call: Call, tag: string): boolean {
   const header = decodeHeader(call, 'if-none-match')

@@ -15,7 +15,15 @@ import {
   withoutSends,
   withoutTimerNames
 } from '@halley/model'
-import type { GetResult, HalleyNode, Inspection, ObjectStore, WriteResult } from 'halley'
+import {
+  type GetOptions,
+  type GetResult,
+  HalleyError,
+  type HalleyNode,
+  type Inspection,
+  type ObjectStore,
+  type WriteResult
+} from 'halley'
 import { directlyTo, type SendDirectly, toGetResult, toWriteResult } from 'halley/internal'
 import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
@@ -24,6 +32,7 @@ import { BODY_LIMITS } from '../limits.ts'
 import {
   hasTag,
   isSet,
+  matchesContext,
   readAfter,
   readDelete,
   readDeploy,
@@ -222,6 +231,8 @@ const GET: RouteDescription = {
   headers: {
     'Halley-Pin': PIN,
     ...CALLER_HEADERS,
+    'If-Match':
+      'an `ETag`: fail unless the object is still as it was in that response. The check precedes `onGet`, but is not atomic with it, and a retry is checked again',
     'If-None-Match':
       'the `ETag` of an earlier response: the status is 304 if the value is unchanged and no handler ran'
   },
@@ -246,6 +257,7 @@ const GET: RouteDescription = {
     ...HANDLER_ERRORS,
     'a user who signs in',
     'NOT_FOUND',
+    'PRECONDITION_FAILED',
     'PIN_MISMATCH',
     'OWNER_MISMATCH',
     'NO_REPLY',
@@ -403,7 +415,7 @@ async function get(store: ObjectStore, call: Call, send: SendDirectly | undefine
   await endOfRound()
   const result = isUsual
     ? toGetResult(key, await send({ op: 'get', key }, options), jsonDecoderFor(call))
-    : await (isHead ? peek(store, key, options) : store.get(key, options))
+    : await read(store, key, options, call)
   const { context } = result
   if (!result.found) throw new ObjectNotFound(key, { read: result })
   if ('isWithheld' in result) return { status: 200, headers: tagged(result, tagOf(context)) }
@@ -415,6 +427,24 @@ async function get(store: ObjectStore, call: Call, send: SendDirectly | undefine
   if (ranHandler(result) || !hasTag(call, tag)) return { status, headers, body }
   // The body of a HEAD answer is not sent, but it determines Content-Length.
   return { status: 304, headers, body: isHead ? body : undefined }
+}
+
+/** A false If-Match must keep `onGet` from running (RFC 9110, section 13.1.1), so it is checked by a peek. */
+async function read(
+  store: ObjectStore,
+  key: string,
+  options: GetOptions,
+  call: Call
+): ReturnType<typeof peek> {
+  const isHead = call.method === 'HEAD'
+  if (!isHead && call.headers['if-match'] === undefined) return store.get(key, options)
+  const peeked = await peek(store, key, options)
+  const isWithheld = 'isWithheld' in peeked
+  // A condition is ignored if the status would not be 2xx without it (section 13.2.1).
+  const isSuccess = peeked.found && (isWithheld || !peeked.isConflict)
+  if (isSuccess && !matchesContext(call, peeked.context))
+    throw new HalleyError('PRECONDITION_FAILED', 'the object is not in the state that If-Match names')
+  return isWithheld && peeked.found && !isHead ? store.get(key, options) : peeked
 }
 
 async function inspect(store: ObjectStore, call: Call): Promise<Answer> {

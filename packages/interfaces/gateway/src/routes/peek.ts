@@ -1,4 +1,4 @@
-// Reads an object for a HEAD request, without running its onGet.
+// Reads an object for a HEAD request or an If-Match, without running its onGet.
 //
 // Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and discarding the
 // effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows no more of such an
