@@ -184,10 +184,13 @@ test('each put of a connection has its own query', async (t) => {
 })
 
 test('the fast path drops a put whose client is gone', async (t) => {
-  const { node, put, socket, closed } = await afterPut(t)
-  socket.end(put)
-  await closed
-  assert.equal(node.asked.length, 1)
+  const { node, put, socket, gateway } = await afterPut(t)
+  socket.write(put, () => socket.destroy())
+  // This client only closes its sending side. Once it has its answer, the first one is settled too.
+  const waiting = await connectedRaw(gateway.url)
+  waiting.socket.end(put)
+  assert.match(await waiting.closed, /^HTTP\/1.1 200 /)
+  assert.equal(node.asked.length, 2)
 })
 
 /** Holds the next put at the node. @returns what lets it end */

@@ -136,8 +136,9 @@ test('a node on IPv6 accepts its printed URL, and its address in any spelling', 
     '127.0.0.1'
   ])
     assert.equal(await status(host), 200, host)
-  for (const host of ['[fd00::6]', 'fd00', '[fd00::5', 'x@127.0.0.1', 'localhost/x', '192.0.2.8'])
+  for (const host of ['[fd00::6]', 'fd00', '[fd00::5', '192.0.2.8'])
     assert.equal(await status(host), 403, host)
+  for (const host of ['x@127.0.0.1', 'localhost/x']) assert.equal(await status(host), 400, host)
 })
 
 test('all spellings of a host have one normal form', async () => {
