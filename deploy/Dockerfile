@@ -24,7 +24,7 @@ RUN --mount=type=bind,from=package,source=/package,target=/package \
 # For the metric halley_build_info: --build-arg HALLEY_COMMIT="$(git rev-parse HEAD)"
 ARG HALLEY_COMMIT=""
 # Within the container's own network. Nobody else reaches it unless its port is published. HALLEY_TOKENS says which clients may do
-# what, and HALLEY_SECRET_FILE which nodes may join.
+# what, and HALLEY_SECRET_FILE which nodes may join. The node starts only with both, or with --insecure.
 ENV HALLEY_COMMIT=$HALLEY_COMMIT HALLEY_HTTP=0.0.0.0:7070 NODE_ENV=production
 
 # The user `node`, by number: so orchestrators see that it is not root.

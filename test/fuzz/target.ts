@@ -74,7 +74,7 @@ export async function startTarget(
   launcher: string | undefined
 ): Promise<Target> {
   const { name, placement, isGuarded } = setup
-  const guards = isGuarded ? guard(processes, place) : { flags: [], ca: undefined }
+  const guards = isGuarded ? guard(processes, place) : { flags: ['--insecure'], ca: undefined }
   const { promise: failed, reject } = Promise.withResolvers<never>()
   failed.catch(() => {})
   const log: string[] = []

@@ -23,7 +23,7 @@ function starterOf(internet: Internet, common: CreateNodeOptions = {}): Start {
 
 /** @throws Error if a request keeps failing, or a warning is missing */
 export async function formOneNetwork(internet: Internet, placement: 'xor' | 'ring'): Promise<void> {
-  const start = starterOf(internet, { placement })
+  const start = starterOf(internet, { placement, insecure: placement === 'ring' })
   const first = await start([4, 6])
   // If all peers dial a name, the first node has no connection on which it could be dialled back.
   internet.name('first.example', ip4(FIRST_HOST), ip6(FIRST_HOST))

@@ -26,6 +26,7 @@ export async function runRendezvous(internet: Internet): Promise<void> {
       'rendezvous',
       '--address',
       `0.0.0.0:${PORT}`,
+      '--insecure',
       ...node
     ])
     for await (const line of createInterface({ input: served.stdout! })) {

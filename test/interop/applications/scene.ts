@@ -59,7 +59,7 @@ export class Scene {
         ? { start: (command, args, options) => this.#programs.start(...at(machine, command, args), options) }
         : this.#programs
       const address = `${nameOf(host)}:${this.#port}`
-      return startServed(programs, this.#application, address, ...optionsOf(host), ...bootstrap)
+      return startServed(programs, this.#application, address, '--insecure', ...optionsOf(host), ...bootstrap)
     }
     const [second, third] = [await this.#server(2), await this.#server(3)]
     this.#internet.tunnel(third)

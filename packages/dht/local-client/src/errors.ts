@@ -26,6 +26,11 @@ export const LIBRARY_ERRORS = {
     means: 'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
     advice: 'Start the node with the placement that it had, or with another folder.'
   },
+  NODE_EXPOSED: {
+    means:
+      'the node would serve other machines without tokens or users, or it has tokens, users, logins or a ring at a reachable address but no secret',
+    advice: 'Add the protection that the message names. If the node is meant to be open, add `--insecure`.'
+  },
   NODE_LEFT: {
     means: 'the node of this data folder has left the ring',
     advice: 'Start it with `--rejoin`, or with an empty folder.'

@@ -108,6 +108,11 @@ export const NODE_OPTIONS = {
     type: 'switch',
     text: 'also accept nodes that do not have the secret, while you introduce it to a running cluster'
   },
+  insecure: {
+    flag: '--insecure',
+    type: 'switch',
+    text: 'start even if that exposes the node: with HTTP beyond loopback but no tokens, or with tokens, logins or a ring at a reachable address but no secret'
+  },
   allowExport: {
     flag: '--allow-export <id>',
     type: 'list',

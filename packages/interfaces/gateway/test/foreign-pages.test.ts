@@ -55,7 +55,7 @@ test('names given by the operator are accepted, and so is the address listened o
   const { ask: asked } = await served(t, {}, { names: ['Node7.example', 'halley.internal'] })
   for (const host of ['node7.example', 'NODE7.EXAMPLE:80', 'halley.internal'])
     assert.equal((await asked('GET', '/healthz', { headers: { host } })).status, 200, host)
-  const everywhere = await startGateway(new FakeNode(), { host: '0.0.0.0', port: 0 })
+  const everywhere = await startGateway(new FakeNode(), { host: '0.0.0.0', port: 0, insecure: true })
   t.after(() => everywhere.stop())
   const { port } = new URL(everywhere.url)
   const got = await ask(`http://127.0.0.1:${port}`, 'GET', '/healthz', { headers: { host: '127.0.0.1' } })
@@ -118,6 +118,7 @@ test('a foreign host name is also refused on a connection that is kept alive', a
 test('a node on IPv6 accepts its printed URL, and its address in any spelling', async (t) => {
   const gateway = await startGateway(new FakeNode(), {
     host: '::',
+    insecure: true,
     port: 0,
     names: ['FD00:0::5', '[2001:db8::7]:7070', ' http://Node7.example:7070/\n', '192.0.2.7', '', '*']
   })

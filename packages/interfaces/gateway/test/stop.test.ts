@@ -94,7 +94,7 @@ test('listening on a used port or a foreign address fails with a code and the ad
     code: 'PORT_IN_USE',
     details: { address: `127.0.0.1:${port}` }
   })
-  await assert.rejects(startGateway(new FakeNode(), { host: '192.0.2.1', port: 0 }), {
+  await assert.rejects(startGateway(new FakeNode(), { host: '192.0.2.1', port: 0, insecure: true }), {
     code: 'LISTEN_FAILED',
     details: { address: '192.0.2.1:0' }
   })

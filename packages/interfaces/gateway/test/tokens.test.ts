@@ -139,15 +139,26 @@ test('with an address for operators, the other one serves only objects', async (
   assert.equal((await asked('GET', '/healthz')).status, 200)
 })
 
+test('a gateway does not start beyond loopback without tokens, nor with tokens on an open node', async (t) => {
+  const tokens = await fileOf(t, 'monitor secret')
+  const addresses = () => ['/ip4/192.0.2.1/tcp/4001']
+  for (const [node, options, message] of [
+    [{}, { host: '0.0.0.0' }, /--http at 0\.0\.0\.0 .*--tokens.*--insecure/],
+    [{}, { admin: { host: '::', port: 0 } }, /--http-admin at :: .*--tokens.*--insecure/],
+    [{ addresses }, { tokens }, /192\.0\.2\.1.*bypass --tokens.*--secret-file.*--insecure/]
+  ] as const)
+    await assert.rejects(served(t, node, options), { code: 'NODE_EXPOSED', message })
+  await served(t, { addresses }, { tokens, insecure: true })
+})
+
 test('a gateway without tokens beyond loopback says that it is open', async (t) => {
   const tokens = await fileOf(t, 'monitor secret')
   for (const [options, isOpen] of [
     [{ host: '127.0.0.1' }, false],
-    [{ host: '0.0.0.0' }, true],
+    [{ host: '0.0.0.0', insecure: true }, true],
     [{ host: '0.0.0.0', tokens }, false]
   ] as const) {
     const { gateway } = await served(t, {}, options)
-    assert.equal(gateway.openUrl, isOpen ? gateway.url : undefined)
     const url = `http://127.0.0.1:${new URL(gateway.url).port}`
     assert.equal((await ask(url, 'GET', '/v1/status', { headers: bearer('secret') })).json.http.open, isOpen)
   }

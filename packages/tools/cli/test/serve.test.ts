@@ -54,9 +54,18 @@ test('what an application cannot do, or cannot read, is refused with the reason'
       2,
       /Unknown option '--append-only'; topics takes the options of halley start/
     ],
-    [['topics', '--users', join(folder, 'absent')], 1, /topics cannot start: .*absent: ENOENT/]
+    [['topics', '--users', join(folder, 'absent')], 1, /topics cannot start: .*absent: ENOENT/],
+    [['topics', '--address', '0.0.0.0:0'], 1, /--address at 0\.0\.0\.0 .*--users <file>.*--insecure/],
+    [
+      ['topics', '--address', '0.0.0.0:0', '--users', 'users'],
+      1,
+      /bypass --users.*--secret-file.*--insecure/
+    ],
+    // It has no users, so only the next mistake stops it.
+    [['web-cache', '--address', '0.0.0.0:0', '--listen', 'nonsense'], 1, /BAD_MULTIADDR/]
   ] as const) {
-    const result = await running(t, ['serve', ...words, ...node]).result()
+    const [name, ...own] = words
+    const result = await running(t, ['serve', name, ...node, ...own]).result()
     assert.equal(result.code, code)
     assert.match(result.err, message)
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -191,10 +192,14 @@ test('a node with tokens serves commands that give one, and reads them from its 
   )
 })
 
-test('a node that everybody may use from other machines warns, in its log and in its status', async (t) => {
+test('a node that everybody may use from other machines needs --insecure, and says so in its status', async (t) => {
+  const data = join(temporaryFolder(t), 'data')
+  const refused = await running(t, ['start', '--data', data, '--http', '0.0.0.0:0']).result()
+  assert.equal(refused.code, 1)
+  assert.match(refused.err, /--tokens <file>.*--insecure.*NODE_EXPOSED/)
+  assert.equal(existsSync(data), false)
   // The last --http counts.
-  const node = await started(t, '--http', '0.0.0.0:0')
-  await node.complains('everybody who reaches this address may use it')
+  const node = await started(t, '--http', '0.0.0.0:0', '--insecure')
   const { port } = new URL(node.http)
   const { out } = await captured('status', '--node', `127.0.0.1:${port}`)
   assert.match(out, /everybody who reaches this address may use it: start the node with --tokens/)

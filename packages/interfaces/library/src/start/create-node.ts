@@ -7,7 +7,7 @@ import type { CreateNodeOptions } from './options.ts'
 /**
  * Starts a node and joins the network.
  * @throws HalleyError FOLDER_IN_USE, FOLDER_OF_ANOTHER_NODE, PORT_IN_USE, BAD_MULTIADDR, QUORUM_INVALID,
- * PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_LEFT, IDENTITY_INVALID, SERVICE_FAILED, …
+ * PLACEMENT_INVALID, PLACEMENT_MISMATCH, NODE_EXPOSED, NODE_LEFT, IDENTITY_INVALID, SERVICE_FAILED, …
  */
 export async function createNode<Services extends ServiceMap = ServiceMap>(
   options: CreateNodeOptions<Services> = {}

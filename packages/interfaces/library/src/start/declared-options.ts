@@ -18,6 +18,8 @@ export interface DeclaredOptions {
   readonly cluster?: string
   /** Also accept nodes that do not have the secret, while you introduce it to a running cluster. Default: false. */
   readonly secretOptional?: boolean
+  /** Start even if that exposes the node: with HTTP beyond loopback but no tokens, or with tokens, logins or a ring at a reachable address but no secret. Default: false. */
+  readonly insecure?: boolean
   /** Id of a trusted node that may list, read and replace all objects on this node, which is required for exports, imports and counting instances; * trusts every node, including strangers. A list. Default: none, but with a secret or on loopback, every node is trusted regardless. */
   readonly allowExport?: readonly string[]
   /** Id of a node that may read all indexes, which is required for queries and unique keys; * allows every node. A list. Default: the nodes that may export. */

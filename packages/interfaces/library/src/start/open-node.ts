@@ -29,6 +29,7 @@ import { VersionsFile } from '../driver/disk/versions-file.ts'
 import { closedPaths, destinationsOf, settingsOf } from '../driver/webhooks/destinations.ts'
 import { DiskHealth } from '../health/disk-health.ts'
 import { Health } from '../health/health.ts'
+import { refuseExposure } from './exposure.ts'
 import { type CreateNodeOptions, nodeOptions } from './options.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
@@ -41,6 +42,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const settings = { ...nodeOptions(options), ...settingsOf(destinations) }
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
+  refuseExposure(options)
   const { data, privateKey } = options
   const given = privateKey === undefined ? undefined : identityFromKey(privateKey)
   if (data !== undefined) prepareDataFolder(data)
@@ -53,7 +55,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
     new DiskHealth(options.data, counters.timings),
     guarded(options.log ?? (() => {}))
   )
-  const provider = await providerOf(options, settings.isClosed === true, health)
+  const provider = await providerOf(options, health)
   closers.push(() => provider?.close())
   health.provider = provider
   const unwatched = await storageOf(options, identity, health).catch(async (error: { code?: string }) => {
@@ -90,6 +92,7 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
       'this data folder holds objects, which a visitor would withhold from the network; give the visitor an empty one'
     )
   const addressBook = new AddressBook(storage, onUnwritten)
+  refuseExposure(options, [...addressBook.nodes.values()].flat())
   // Only its bootstrap addresses tell a node that has lost its database that there are others, which may have groups.
   const known = (isWiped ? byNode(options.bootstrap ?? []) : addressBook.nodes).keys()
   const electorate = new ElectorateFile(storage, [...known], onUnwritten)
@@ -126,17 +129,11 @@ async function identityOf(data: string | undefined, given: Identity | undefined)
   )
 }
 
-async function providerOf(
-  options: CreateNodeOptions,
-  isClosed: boolean,
-  { log }: Health
-): Promise<Provider | undefined> {
+async function providerOf(options: CreateNodeOptions, { log }: Health): Promise<Provider | undefined> {
   if ((options.jwtKeys ?? options.jwtIssuer ?? options.jwtAudience) === undefined) return undefined
   // Loaded on demand, so that other nodes never load jose.
   const { Provider } = await import('../auth/sign-in/provider.ts')
-  const provider = await Provider.open(options, log)
-  if (!isClosed) log(SIGN_IN_OPEN)
-  return provider
+  return Provider.open(options, log)
 }
 
 /** "Any address" and "any port" mean something only to a listener. */
@@ -153,14 +150,6 @@ const DATABASE_MISSING = {
   event: 'database-missing',
   remedy:
     'If you have the database, stop the node and put it back. Otherwise other nodes fill this one, or "halley restore" does'
-} as const
-
-const SIGN_IN_OPEN = {
-  level: 'warn',
-  event: 'sign-in-without-secret',
-  message:
-    'this node requires no secret, so any node that reaches it can join, and act as any user who signs in',
-  remedy: 'In production, start all nodes with --secret-file'
 } as const
 
 async function storageOf(

@@ -35,7 +35,7 @@ export function addServe(program: Command, terminal: Terminal): void {
     )
     .option(
       '--users <file>',
-      'file that lists the application’s users, with lines such as "write ann:PASSWORD" and "read *" (default: none, so everybody has access)'
+      'file that lists the application’s users, with lines such as "write ann:PASSWORD" and "read *" (default: none, so everybody has access, and --address has to be on loopback)'
     )
     .action((name: string, options: ServeCommand) => serve(command, name, options, terminal))
   // The help is printed before the action, and an application is loaded only when it is named.
@@ -86,8 +86,10 @@ async function serve(
   }
   const { address: host, family } = await lookup(address.host).catch(failed)
   const serving = { host, port: address.port, given, proxies: options.httpProxy, users, tls }
+  const server = { flag: '--address', host, protection: '--users', isProtected: users !== undefined } as const
   await start(command, options, terminal, {
     name,
+    ...(application.lacks !== 'users' && { server }),
     listen: [`/ip${family}/${host}/tcp/0`],
     tuning: application.tuning,
     begin: (node, warn) => listen(application, node, { ...serving, warn }).catch(failed)

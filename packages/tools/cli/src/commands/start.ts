@@ -62,6 +62,7 @@ export interface StartCommand extends Partial<Quorum>, BittorrentArguments {
   readonly tlsKey?: string
   readonly secretFile?: string[]
   readonly secretOptional?: boolean
+  readonly insecure?: boolean
   readonly webhooks?: string
   readonly log?: LogFormat
   readonly drain?: number
@@ -87,7 +88,7 @@ const FLAG_GROUPS = {
   Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
   Replication: 'n r w groups placement weight zone strict rejoin repair-percent stand-in-after outage-wait',
   HTTP: 'http tls allow-origin page-options webhooks',
-  Security: 'secret tokens jwt operator-key revoke allow-query allow-export',
+  Security: 'secret tokens insecure jwt operator-key revoke allow-query allow-export',
   'Storage and backups': 'storage backup check-every compact moved refill',
   'Limits and budgets': 'max min-interval handler-percent object owner',
   BitTorrent: 'bittorrent tracker pkarr announce-rate'
@@ -118,7 +119,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     'halley start --listen /ip4/127.0.0.1/tcp/4002/ws --announce /dns4/node7.example.org/tcp/443/wss',
     'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
     'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
-    'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
+    'halley start --placement ring --zone rack-7 --weight 2 --secret-file secret --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
   )
 }
 
@@ -159,7 +160,7 @@ export function withStartFlags(command: Command): Command {
     .addOption(
       new Option(
         '--tokens <file>',
-        'file of access tokens for HTTP clients; each line holds a scope and a token. The scopes are monitor, read, write and operate, and for web pages, owned and call:CLASS (default: none, so clients need no token)'
+        'file of access tokens for HTTP clients; each line holds a scope and a token. The scopes are monitor, read, write and operate, and for web pages, owned and call:CLASS (default: none, so clients need no token, and HTTP has to stay on loopback)'
       ).env('HALLEY_TOKENS')
     )
     .option(
@@ -380,6 +381,7 @@ function gatewayOptions(options: StartCommand) {
     ...readFlags(HTTP_OPTIONS, options),
     origins: options.allowOrigin,
     tokens: options.tokens,
+    insecure: options.insecure,
     tls: tlsOf(options)
   })
 }

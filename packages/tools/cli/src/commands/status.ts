@@ -72,7 +72,7 @@ function show(status: Status, { node: url }: NodeOptions): string {
 }
 
 /** The warning about a gateway without tokens that other machines reach. */
-export const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
+const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
 
 function refusedClients({ refused, allowed }: NonNullable<Status['http']>): string {
   return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`

@@ -6,7 +6,7 @@ import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { aligned, CliError, plural, type StopRequest, type Terminal } from '@halley/cli-kit'
 import { meterOf, wallMs } from '@halley/clock'
 import { type BackupOptions, ScheduledBackups } from '@halley/exports'
-import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
+import { type Gateway, type GatewayOptions, serversOf, startGateway } from '@halley/gateway'
 import { HANDOVER_AT_MOST_MS, NODE_OPTIONS } from '@halley/model'
 import {
   type CreateNodeOptions,
@@ -15,8 +15,7 @@ import {
   type HealthProblem,
   type LogEvent
 } from 'halley'
-import { machineAddresses } from 'halley/internal'
-import { NO_TOKENS_WARNING } from '../commands/status.ts'
+import { type HostedServer, machineAddresses, refuseExposure, SERVERS } from 'halley/internal'
 import { tuneHeap } from './heap.ts'
 import { type LogFormat, logLine } from './log-line.ts'
 import { remoteFolder } from './remote-folder.ts'
@@ -40,6 +39,8 @@ export interface NodeProcess extends CreateNodeOptions {
 /** What `halley serve` runs on the node. */
 export interface HostedApplication {
   readonly name: string
+  /** Absent if the application is meant for strangers, and gives them nothing to misuse. */
+  readonly server?: HostedServer
   begin(
     node: HalleyNode,
     warn: (text: string) => void
@@ -56,7 +57,10 @@ const STOP_MS = 20_000
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
   const { gateway: http, json, logForm, drainMs, bittorrent, backups, application, ...rest } = options
-  const { warnings = [], ...node } = rest
+  const { warnings = [], ...own } = rest
+  const node = { ...own, [SERVERS]: serversOf(http).concat(application?.server ?? []) }
+  // createNode checks this too, but the UDP ports are reserved before it runs.
+  refuseExposure(node)
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
   const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>
@@ -71,7 +75,6 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
   try {
     const gateway = await startGateway(running, { ...http, onNotice: (line) => warn('http', line), onFault })
     try {
-      if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${NO_TOKENS_WARNING}`)
       let torrents: Bittorrent | undefined
       if (bittorrent !== undefined) {
         const { startBittorrent } = await import('@halley/bittorrent')
