@@ -3,7 +3,9 @@
 //
 // A machine runs requests in QuickJS (machine/). The `executor` passes them to the machines of the workers. `attempts` has a machine in the caller's thread,
 // with lower limits. A chain with `inline` may resume there, and keeps the results of its calls, so that a worker can repeat it if it outgrows those limits.
+
 import { availableParallelism } from 'node:os'
+import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import { type BatchParts, BatchRun, type SuspendedHandler } from './batch.ts'
 import { Caches } from './cache/caches.ts'
 import type { Batch, CallResult, Failed, Invocation, Outcome, Waiting } from './contract.ts'
@@ -76,11 +78,21 @@ export interface Sandbox {
   close(): Promise<void>
 }
 
+const OPTION_NAMES: OptionNames<SandboxOptions> = {
+  limits: true,
+  deployedLimits: true,
+  workers: true,
+  attempts: true,
+  onStalled: true
+}
+
 /**
  * Creates a sandbox, which runs handlers under exact limits.
  * @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid limits
  */
 export async function createSandbox(options: SandboxOptions = {}): Promise<Sandbox> {
+  const fault = unknownOption('createSandbox', options, OPTION_NAMES)
+  if (fault !== undefined) throw new TypeError(fault)
   const limits = new LimitSets(options.limits, options.deployedLimits)
   const workers = options.workers ?? Math.max(1, availableParallelism() - 1)
   const module = meteredInterpreter()

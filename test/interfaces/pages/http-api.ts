@@ -73,7 +73,7 @@ trackers.
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
 - In a path, \`{key}\` is the key of an object, and the other placeholders are names. A key or id is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
-- A route that takes parameters refuses any that are not listed here, so that a misspelt one is not ignored.
+- A route under \`/v1\` refuses the parameters, properties and \`Halley-\` headers that are not listed here, so that a misspelt one is not ignored.
 - A route responds with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).

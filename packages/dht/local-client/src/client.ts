@@ -59,7 +59,6 @@ import {
   withUnknownOutcome
 } from '@halley/model'
 import { extended } from '@halley/model/conflict'
-import { codeWarnings } from '@halley/model/spelling'
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
@@ -69,7 +68,7 @@ import type { Counters } from './counters.ts'
 import type { SendDirectly } from './direct.ts'
 import { checked, errorOf, HalleyError, invalidRequest } from './errors.ts'
 import { type ExportedVersion, recordOf } from './export-format.ts'
-import { checkOptions, warnAuthor } from './guards.ts'
+import { checkOptions } from './guards.ts'
 import type {
   CallOptions,
   CallResult,
@@ -265,7 +264,6 @@ export class Client {
     if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
       throw invalidRequest('an update changes an object that is there; it cannot ask for none')
     if (code !== undefined) checkCode(code, this.#limits)
-    warnAuthor(options, codeWarnings(code))
     if (signature !== undefined) checkSignature(code, signature)
     if (code !== undefined && value !== undefined && !isPlainObject(value))
       throw invalidRequest(
@@ -498,6 +496,7 @@ export class Client {
   }
 
   async inspect(key: string, options: InspectOptions = {}): Promise<Inspection> {
+    checkOptions('inspect', options)
     this.#counters.add('inspections')
     const request = checked(() =>
       this.#claimed({ op: 'inspect' as const, key: this.#key(key) }, options ?? {})

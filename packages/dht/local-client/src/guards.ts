@@ -7,6 +7,7 @@ import type {
   DeleteOptions,
   DeployOptions,
   GetOptions,
+  InspectOptions,
   PutOptions,
   SetOptions
 } from './options.ts'
@@ -18,7 +19,8 @@ const RETRIES = { idempotencyKey: true, idempotencyScope: true, elapsedMs: true 
 const ASKED = { ...USER, ...RETRIES, requestId: true, traced: true, signal: true } as const
 const EXPECTED = { ...ASKED, pin: true, ownedBy: true } as const
 const CONDITIONAL = { ...EXPECTED, ifMatch: true, ifNoneMatch: true } as const
-const OWNER = { ownerKey: true, ownerProof: true, owned: true } as const
+export const OWNERSHIP = { ownerKey: true, ownerProof: true } as const
+const OWNER = { ...OWNERSHIP, owned: true } as const
 const WRITE = { ...CONDITIONAL, ...OWNER, handTo: true, adopt: true, update: true, ifAbsent: true } as const
 const CODE = { code: true, signature: true } as const
 const SET = { ...WRITE, n: true, r: true, w: true, ttl: true } as const
@@ -39,7 +41,9 @@ const METHODS = {
   call: CALL satisfies OptionNames<CallOptions>,
   query: { ...ASKED, isVisitor: true },
   // The options of an instance apply to its calls and to its watches.
-  watch: { ...CALL, ...EXPECTED, payload: true, authorizeRun: true }
+  watch: { ...CALL, ...EXPECTED, payload: true, authorizeRun: true },
+  room: { ...USER, isVisitor: true, args: true, presence: true, keepTrying: true },
+  inspect: OWNER satisfies OptionNames<InspectOptions>
 }
 
 /** @throws HalleyError REQUEST_INVALID */

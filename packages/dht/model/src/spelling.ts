@@ -1,4 +1,4 @@
-// Finds misspelled options and handlers, and suggests the name that was meant.
+// Finds misspelled options, and suggests the name that was meant.
 //
 // This file imports nothing, because the client for browsers uses it.
 
@@ -37,39 +37,6 @@ export const HANDLERS = [
   'selectReplicas'
 ]
 
-/** A warning if a method of an object is named like a handler, but is none. */
-export function handlerWarnings(name: string): string[] {
-  const stem = (text: string): string => plain(text).replace(/s$/, '')
-  const meant = HANDLERS.find((handler) => stem(handler) === stem(name))
-  if (meant === name || !(meant || /^on[A-Z]/.test(name) || resembledHandler(name))) return []
-  const instead = meant ? `the handler is called ${meant}` : `the handlers are ${HANDLERS.join(', ')}`
-  return [`${name} is not a handler, and never runs by itself: ${instead}`]
-}
-
-/** `name(…) {`, or `name:` and a function. All repetitions are bounded, because the code may be a stranger's. */
-const METHOD =
-  /[\s,{]((?:on|select)\w{2,12}) ?(?:\([^()]{0,200}\) ?\{|: ?(?:async\b|function\b|\(|\w{1,40} ?=>))/gi
-
-/** Larger code is mostly packages. */
-const CHECKED_CHARACTERS = 64 * 1024
-
-/**
- * The misspelled handlers in the text of an object, found without a parser. The text does not show whose method a name is.
- * So it counts only if it resembles a handler that the code lacks.
- */
-export function codeWarnings(code: unknown): string[] {
-  if (typeof code !== 'string' || code.length > CHECKED_CHARACTERS) return []
-  const names = new Set(Array.from(code.matchAll(METHOD), ([, name = '']) => name))
-  return [...names].slice(0, MAX_WARNINGS).flatMap((name) => {
-    const handler = resembledHandler(name)
-    return handler === undefined || names.has(handler) ? [] : handlerWarnings(name)
-  })
-}
-
-function resembledHandler(name: string): string | undefined {
-  return /^(?:on|select)/i.test(name) ? HANDLERS.find((handler) => isNearMiss(name, handler)) : undefined
-}
-
 /**
  * Names the first option that is not `known`, and the nearest one that is. An option that is undefined counts
  * as absent. No value is quoted, because it may be a secret.
@@ -79,10 +46,13 @@ export function unknownOption(owner: string, options: object, known: object): st
   for (const name in options) {
     if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue
     if (Reflect.get(options, name) === undefined) continue
-    const nearest = nearestName(name, Object.keys(known))
-    return `${owner} has no option ${quoted(name)}; the nearest one is "${nearest}"`
+    return unknownName(owner, name, Object.keys(known))
   }
   return undefined
+}
+
+export function unknownName(owner: string, name: string, known: readonly string[]): string {
+  return `${owner} has no option ${quoted(name)}; the nearest one is "${nearestName(name, known)}"`
 }
 
 function quoted(name: string): string {

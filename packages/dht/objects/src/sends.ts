@@ -1,4 +1,5 @@
 // Checks and encodes what handlers give to comet.send and comet.webhook, and the requests of workflows.
+
 import {
   EXCHANGE_BYTES,
   encodeValue,
@@ -19,6 +20,7 @@ import {
   WEBHOOK_ATTEMPTS,
   type WebhookContent
 } from '@halley/model'
+import { nearestName } from '@halley/model/spelling'
 
 /** The actions `send`, `webhook`, `request` and `abort` of the sandbox's contract. */
 interface SendAction {
@@ -160,7 +162,10 @@ function optionsOf(
   const allowed = `its options are an object with ${names.join(', ')}`
   if (!isPlainObject(options)) throw invalid(`${call} got a wrong second argument; ${allowed}`)
   const unknown = Object.keys(options).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw invalid(`${call} has no option ${unknown.slice(0, 64)}; ${allowed}`)
+  if (unknown !== undefined)
+    throw invalid(
+      `${call} has no option ${unknown.slice(0, 64)}; the nearest one is ${nearestName(unknown, names)}; ${allowed}`
+    )
   return options as Record<string, Value>
 }
 

@@ -206,3 +206,18 @@ test('bytes that are not HTTP get one answer, and the connection is closed', asy
   assert.equal((await ask('GET', '/healthz')).status, 200)
   assert.deepEqual(faults, [])
 })
+
+test('a parameter or a header that the API lacks is refused, with the nearest name', async (t) => {
+  const { ask, node } = await served(t)
+  for (const [path, headers, message] of [
+    ['/v1/status?verbose=true', {}, /"verbose"; none are allowed/],
+    ['/v1/objects/k?paylod=1', {}, /"paylod"; the nearest one is "payload"/],
+    ['/v1/objects/k', { 'Halley-Pinn': 'a' }, /"halley-pinn"; the nearest one is "Halley-Pin"/]
+  ] as const) {
+    const { status, json } = await ask('GET', path, { headers })
+    assert.equal(status, 400, path)
+    assert.match(json.error.message, message)
+  }
+  assert.equal(node.last, undefined)
+  assert.equal((await ask('GET', '/healthz?probe=1')).status, 200)
+})

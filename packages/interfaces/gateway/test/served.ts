@@ -45,7 +45,7 @@ const clients: (() => void)[] = []
 /** @param answers what the node shall answer from the start */
 export async function served(
   t: TestContext,
-  answers: Partial<Pick<FakeNode, 'ringing' | 'status'>> = {},
+  answers: Partial<Pick<FakeNode, 'addresses' | 'ringing' | 'status'>> = {},
   options: Partial<GatewayOptions> = {}
 ): Promise<Served> {
   const node = Object.assign(new FakeNode(), answers)

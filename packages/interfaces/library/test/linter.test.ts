@@ -80,15 +80,9 @@ test('the code of a client that has hung up is not checked', async () => {
   assert.deepEqual(messagesOf(await put('key', { code, address })), ['comet.v does not exist'])
 })
 
-test('the text shows a misspelt handler that the syntax hides, and no warning appears twice', async () => {
-  const { put } = new Linter().around({ put: write, deploy: write })
-  for (const code of ['export default (() => ({ onget() {} }))()', 'export default { onget() {} }'])
-    assert.deepEqual(messagesOf(await put('key', { code, address })), ['onget is not a handler'])
-})
-
 test('a long list of warnings says how many it omits', async () => {
   const { put } = new Linter().around({ put: write, deploy: write })
-  const code = `export default { ${Array.from({ length: 23 }, (_, at) => `onEvent${at}() {}`)} }`
+  const code = `export default { ${Array.from({ length: 23 }, (_, at) => `get${at}: () => this.n`)} }`
   const { warnings = [] } = await put('key', { code, address: '192.0.2.1' })
   assert.deepEqual(warnings.slice(20), [{ message: '"halley try" shows 3 more of these warnings' }])
 })

@@ -1,8 +1,10 @@
 // `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run experiments and read their results.
+
 import { createReadStream, existsSync } from 'node:fs'
 import { basename, extname, resolve } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { decodeText, NOT_UTF8 } from '@halley/model'
+import { unknownName } from '@halley/model/spelling'
 import { stringify } from 'yaml'
 import { LabError } from './errors.ts'
 import { MAX_CHARACTERS, TOO_LONG } from './experiment/document.ts'
@@ -102,7 +104,7 @@ export async function runExperiment(
   const [misspelt] = Object.keys(unknown)
   if (misspelt !== undefined)
     throw new TypeError(
-      `there is no option '${misspelt}'; there are out, replace, on, threads, signal and onProgress`
+      unknownName('runExperiment', misspelt, ['out', 'replace', 'on', 'threads', 'signal', 'onProgress'])
     )
   if (threads !== undefined && !(Number.isInteger(threads) && threads > 0))
     throw new RangeError(`threads is ${threads}; allowed: a whole number from 1`)

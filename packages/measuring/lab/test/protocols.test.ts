@@ -438,7 +438,10 @@ it('a program runs a protocol of several files in threads, and its results run a
 it('a program is told of its mistakes before anything is written', async (t) => {
   const out = join(temporaryFolder(t), 'results')
   const start = (nodes: number, options: object) => lab.runExperiment({ nodes }, { out, ...options })
-  await assert.rejects(start(30, { thread: 1 }), { name: 'TypeError', message: /no option 'thread'/ })
+  await assert.rejects(start(30, { thread: 1 }), {
+    name: 'TypeError',
+    message: /no option "thread".*"threads"/
+  })
   await assert.rejects(start(30, { threads: 0 }), RangeError)
   await assert.rejects(start(30, { signal: AbortSignal.abort() }), { name: 'AbortError' })
   await assert.rejects(start(1, {}), { name: 'ExperimentError', message: /^the experiment: nodes is/ })

@@ -20,6 +20,6 @@ function lintAtOnce(code: string): Findings {
   return cache.getOrInsertComputed(code, () => {
     const program = programIn(code)
     const found = warningsOf(program, [], { withSiblings: true })
-    return findingsOf(program, isBundle(code) ? inOwnFiles(code, found, originOf) : found)
+    return findingsOf(isBundle(code) ? inOwnFiles(code, found, originOf) : found)
   })
 }

@@ -163,7 +163,7 @@ test('a query that does not fit is refused', async () => {
     [{ where: { seller: { from: 'a' } } }, /the bound "from"/],
     [{ where: { seller: 'x'.repeat(800) } }, /takes 802 bytes/],
     [{ limit: 1_001 }, /from 1 to 1000/],
-    [{ descending: true }, /only these: where, reverse/],
+    [{ descending: true }, /no option "descending"; the nearest one is "reverse"/],
     [{ after: 'nonsense' }, /not the "next"/]
   ] as const)
     await assert.rejects(world.b.classes.query('lot', 'price', query as IndexQuery), {

@@ -56,3 +56,25 @@ test('each method of a node and of a client refuses an option that it lacks', as
   await refused(() => client.room('a', 'b', { jwt: 'text' } as never), 'jwt')
   await refused(() => client.queries('a', { jwt: 'text' } as never), 'jwt')
 })
+
+test('the methods for classes and for operators refuse an option that they lack', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const node = network.nodes[0]!
+  const { classes, releases, ordered } = node
+  for (const [request, nearest] of [
+    [() => classes.deploy('a', { code: '', dryrun: true } as never), 'dryRun'],
+    [() => classes.remove('a', { forse: true } as never), 'force'],
+    [() => classes.rollback('a', 1, { owner: 'key' } as never), 'ownerKey'],
+    [() => classes.instances('a', { outdate: true } as never), 'outdated'],
+    [() => releases.add({ class: [] } as never), 'classes'],
+    [() => node.keys({ prefx: 'a' } as never), 'prefix'],
+    [() => node.inspect('a', { ownerkey: 'key' } as never), 'ownerKey'],
+    [() => node.room('a', 'b', { usr: 'ann' } as never), 'user'],
+    [() => ordered.cancel('a', { ids: 'one' } as never), 'id'],
+    [() => ordered.failed.discard({ all: true, too: 'mail' } as never), 'to']
+  ] as const)
+    await assert.rejects(Promise.try<unknown, []>(request), {
+      code: 'REQUEST_INVALID',
+      message: RegExp(`is "${nearest}"$`)
+    })
+})

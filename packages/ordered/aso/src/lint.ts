@@ -6,7 +6,7 @@
 // Nodes lint the code of strangers, so the work is linear in its size: whatever many places may ask about one function or class is worked out once.
 import type { Node } from '@babel/types'
 import { hasIntl } from '@halley/model'
-import { handlerWarnings, isNearMiss, nearestName } from '@halley/model/spelling'
+import { isNearMiss, nearestName } from '@halley/model/spelling'
 import { COMET_MEMBERS, RENAMED_MEMBERS } from './comet-members.ts'
 import { mergeFindings } from './lint-merges.ts'
 import { Calls } from './syntax/calls.ts'
@@ -41,7 +41,7 @@ interface Finding extends Pick<Warning, 'message' | 'isAboutMerges'> {
 const MAX_DEPTH = 64
 
 const TOO_DEEP: Finding = {
-  message: `blocks and functions are nested more than ${MAX_DEPTH} deep, so only the names of handlers were checked`
+  message: `blocks and functions are nested more than ${MAX_DEPTH} deep, so the code was not checked`
 }
 
 /**
@@ -65,8 +65,7 @@ export function warningsOf(
     ...(withSiblings ? [unmergedCounter] : []),
     ...(hasIntl(code) ? [] : [localeArguments])
   ]
-  const others = module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
-  const found = [...misnamed(module, handlers), ...others]
+  const found = module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
   // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first place.
   const first = new Map(found.toReversed().map((finding) => [finding.message, finding]))
   return [...first.values()]
@@ -195,7 +194,7 @@ class ObjectModule {
   }
 }
 
-/** Code that the sandbox has loaded may still be too deep for the parser. Then only the names of its handlers are checked. */
+/** Code that the sandbox has loaded may still be too deep for the parser. It then gets no warnings. */
 function programOf(code: string): Node {
   try {
     return parseOutput(code)
@@ -220,15 +219,6 @@ function methodCall(node: Node): { object: Node; method: string; operands: reado
   if (!isMember(node.callee)) return undefined
   const method = 'computed' in node.callee && node.callee.computed ? '' : propertyOf(node.callee)
   return { object: node.callee.object, method, operands: node.arguments }
-}
-
-/** Functions whose names look like that of a handler, but are not. */
-function misnamed(module: ObjectModule, handlers: readonly string[]): Finding[] {
-  const { members } = module
-  const functions = [...members].flatMap(([name, member]) => (isFunction(module.resolve(member)) ? name : []))
-  return [...handlers, ...functions].flatMap((name) =>
-    handlerWarnings(name).map((message) => ({ message, at: members.get(name) }))
-  )
 }
 
 /** The sandbox refuses changes to the author's variables, but cannot tell whose a global is. */

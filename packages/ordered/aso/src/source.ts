@@ -1,8 +1,10 @@
 // Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file with imports, a class, a workflow, Intl or
 // crypto.subtle is bundled. Any other keeps its text, with spaces in place of types, because pins and signatures are hashes of that text.
+
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { unknownOption } from '@halley/model/spelling'
 import { type Place, SourceError } from './errors.ts'
 import { isTypeScript, readSource } from './files.ts'
 
@@ -19,6 +21,8 @@ export interface ReadOptions {
  * @throws SourceError
  */
 export async function readObject(file: string | URL, options: ReadOptions = {}): Promise<string> {
+  const fault = unknownOption('readObject', options, { text: true, onImport: true })
+  if (fault !== undefined) throw new TypeError(fault)
   const path = file instanceof URL ? fileURLToPath(file) : file
   const text = options.text ?? (await readSource(path))
   // The parser and the bundler are imported on demand, so that a node never loads them.

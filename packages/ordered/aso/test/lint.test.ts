@@ -19,13 +19,6 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
     'export default { onUpgrade(previous) { previous.kept.forEach((item) => this.kept.unshift(item)) } }'
   ],
   [
-    /is not a handler, and never runs by itself: the handler is called (onGet|selectReplicas)$/,
-    'export default { onget() {} }',
-    'export default { OnGet: () => 1 }',
-    'export default { on_get() {} }',
-    'export default { selectReplica() {} }'
-  ],
-  [
     /^`self` is not the object/,
     'export default { onGet: () => self.value }',
     'export default { onPut() { return self } }',
@@ -41,7 +34,6 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
     'var comet2 = globalThis.comet; export default { onGet: () => comet2["getNodeIp"]() }'
   ],
   [/^comet\.now does not exist: docs/, 'export default { onGet: () => comet.now() }'],
-  [/^onUpdat is not a handler/, 'export default { onUpdat() {} }'],
   [/^onUpdate is an arrow function/, 'export default { onUpdate: (it) => { this.it = it } }'],
   [
     /gets a locale or options/,
@@ -104,11 +96,8 @@ test('a counter of gets conflicts, unless it has a type or an onMerge', () => {
     assert.ok(gathers('this.n++', more), more)
 })
 
-test('a warning names its place, and handlers that only loading shows are checked, too', () => {
-  const [misnamed, forgotten] = warningsOf('\r\nexport default {\r\n  onPut() { globalThis.n = 1 }\r\n}', [
-    'onGte'
-  ])
-  assert.match(misnamed?.message ?? '', /^onGte is not a handler/)
+test('a warning names its place', () => {
+  const [forgotten] = warningsOf('\r\nexport default {\r\n  onPut() { globalThis.n = 1 }\r\n}', [])
   assert.deepEqual([forgotten?.line, forgotten?.column], [3, 13])
 })
 
@@ -182,11 +171,11 @@ test('the work is linear in the size of the code', (t) => {
   }
 })
 
-test('of code that is nested too deeply, only the names are checked, and a warning says so', () => {
+test('code that is nested too deeply is not checked, and a warning says so', () => {
   const nested = (blocks: number) =>
     messages(
-      `export default { onget() { ${'{'.repeat(blocks)} globalThis.n++ ${'}'.repeat(blocks)} } }`
+      `export default { onGet() { ${'{'.repeat(blocks)} globalThis.n++ ${'}'.repeat(blocks)} } }`
     ).join('\n')
-  assert.match(nested(61), /^onget is not a handler.*\na handler changes globalThis/)
-  assert.match(nested(62), /^blocks and functions are nested more than 64 deep.*\nonget is not a handler.*$/)
+  assert.match(nested(61), /^a handler changes globalThis/)
+  assert.match(nested(62), /^blocks and functions are nested more than 64 deep.*$/)
 })

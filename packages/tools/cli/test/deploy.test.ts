@@ -37,7 +37,7 @@ test('deploy gives the warnings of try, and deploys all the same', async (t) => 
   const file = join(temporaryFolder(t), 'k.aso.js')
   await writeFile(
     file,
-    'const more = { onUpdat() {} }\nexport default { ...more, onPut() { globalThis.n = 1 },\n onGet: () => this.codes }'
+    'const more = { onUpdate() {} }\nexport default { ...more, onPut() { globalThis.n = 1 },\n onGet: () => this.codes }'
   )
   const { code, err } = await ask('deploy', 'k', file)
   assert.deepEqual([code, node.last?.op], [0, 'deploy'])
@@ -47,11 +47,11 @@ test('deploy gives the warnings of try, and deploys all the same', async (t) => 
     .map((line) => line.replace(`note: ${file}`, ''))
   assert.deepEqual(
     notes.map((note) => note.split(' ').slice(0, 4).join(' ')),
-    [': onUpdat is not', ':2:37: a handler changes', ':3:15: onGet is an']
+    [':2:37: a handler changes', ':3:15: onGet is an']
   )
   const tried = await captured('try', file, '--event', 'put')
   for (const note of notes) assert.ok(tried.out.includes(note), note)
-  assert.equal(JSON.parse((await ask('deploy', 'k', file, '--json')).out).warnings.length, 3)
+  assert.equal(JSON.parse((await ask('deploy', 'k', file, '--json')).out).warnings.length, 2)
 })
 
 test('set takes JSON, or else text', async (t) => {

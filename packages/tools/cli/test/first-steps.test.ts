@@ -1,4 +1,4 @@
-// What a new user meets first: the help, the warnings about a misspelt handler, the limits of an object, and a port that is taken.
+// What a new user meets first: the help, the refusal of a misspelt handler, the limits of an object, and a port that is taken.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
@@ -35,29 +35,18 @@ test('a node', async (t) => {
   t.after(() => gateway.stop())
   const ask = (...words: string[]) => captured(...words, '--node', gateway.url)
 
-  await t.test('warns of a misspelt handler, however the code is stored', async (t) => {
-    const printed = t.mock.method(console, 'warn', () => {}).mock
-    const codeWith = (name: string) => `export default { onset: 1, ${name}() { return false } }`
+  await t.test('refuses a misspelt handler, however the code is stored', async (t) => {
+    const codeWith = (name: string) => `export default { onget: 1, ${name}() { return false } }`
     const file = join(temporaryFolder(t), 'note.aso.js')
-    await writeFile(file, codeWith('onget'))
-    const [put, deploy] = [await ask('put', 'a', '--code', file), await ask('deploy', 'b', file)]
-    assert.match(put.err, /note\.aso\.js:1:\d+: onget is not a handler/)
-    assert.deepEqual([put.code, put.err], [0, deploy.err])
-    const response = await fetch(`${gateway.url}/v1/objects/c`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ code: codeWith('OnPut') })
-    })
-    assert.match(await response.text(), /"warnings":\[\{"message":"OnPut is not a handler/)
-
+    await writeFile(file, codeWith('onGte'))
+    for (const { code, err } of [await ask('put', 'a', '--code', file), await ask('deploy', 'b', file)]) {
+      assert.equal(code, 1)
+      assert.match(err, /onGte is not a handler: write onGet/)
+    }
     const client = createClient({ nodes: [gateway.url], timeoutMs: 60_000 })
     t.after(() => client.close())
-    await client.put('d', { code: codeWith('onUdpate') })
-    await node.put('e', { code: codeWith('on_delete') })
-    await node.deploy('f', { code: codeWith('ondelte') })
+    await assert.rejects(client.put('d', { code: codeWith('OnPut') }), { code: 'CODE_INVALID' })
     for (const name of ['onDelete', 'online']) await node.put(name, { code: codeWith(name) })
-    const names = printed.calls.map(({ arguments: [line] }) => line.split(' ')[1])
-    assert.deepEqual(names, ['onUdpate', 'on_delete', 'ondelte'])
   })
 
   await t.test('finds the same pitfalls for the command, the library and the client', async (t) => {

@@ -74,22 +74,12 @@ for (const [mistake, [source, says]] of Object.entries(MISTAKES))
     assert.equal(err.split('\n').length, 1)
   })
 
-test('try notes functions whose names look like misspelt handlers', async (t) => {
+test('try refuses a misspelt handler', async (t) => {
   const file = join(temporaryFolder(t), 'first.aso.js')
-  await writeFile(
-    file,
-    'export default { onget () {}, onRead () {}, once () {}, onlyOne () {}, onPut () {} }'
-  )
-  const { code, out } = await captured('try', file)
-  assert.equal(code, 0)
-  assert.match(out, /the object has no onGet, so the default applies/)
-  const notes = out.split('\n').filter((line) => line.includes('is not a handler'))
-  assert.equal(notes.length, 2)
-  assert.match(notes[0]!, /onget is not a handler, and never runs by itself: the handler is called onGet$/)
-  assert.match(
-    notes[1]!,
-    /onRead is not a handler, and never runs by itself: the handlers are onPut, .*selectReplicas$/
-  )
+  await writeFile(file, 'export default { onRead () {}, once () {}, onget () {} }')
+  const { code, out, err } = await captured('try', file)
+  assert.equal(code, 1)
+  assert.match(out + err, /onget is not a handler: write onGet/)
 })
 
 test('with --json, the advice is a property of its own', async (t) => {

@@ -15,6 +15,7 @@ import {
   ownKeys,
   setPrototypeOf,
   startsWith,
+  toLowerCase,
   tryToDefine
 } from './built-ins.js'
 import { hasReadLocales } from './locales.js'
@@ -67,6 +68,16 @@ const protectMethods = (prototype) => {
   }
 }
 
+/** Includes other spellings, such as `OnGet`, so that the node can refuse them in new code. @param {string} name */
+const mayBeHandler = (name) => {
+  const lower = apply(toLowerCase, name, [])
+  return (
+    apply(startsWith, lower, ['on']) ||
+    apply(startsWith, lower, ['selectre']) ||
+    apply(startsWith, lower, ['select_re'])
+  )
+}
+
 /**
  * Splits the default export. Returns `[[data, names of handlers], the default export, ...handlers]`, or `[[an error message]]`.
  * `define(…, true, true)` adds an enumerable and writable property without running a setter (built-ins.js).
@@ -102,7 +113,7 @@ export const adopt = (namespace) => {
     if (typeof value !== 'function') define(data, name, value, true, true)
     else {
       define(methods, name, value, false, false)
-      if (apply(startsWith, name, ['on']) || name === 'selectReplicas') {
+      if (mayBeHandler(name)) {
         define(handlers, handlers.length, name, true, true)
         define(found, found.length, value, true, true)
       }

@@ -44,7 +44,7 @@ import { isClass } from './class-upgrade.ts'
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { unlessReverting } from './leftovers.ts'
-import { handlersInvalid, putStep } from './put.ts'
+import { handlersInvalid, newCodeInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
 import { upgrade } from './upgrade.ts'
@@ -62,7 +62,8 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   if (loaded === undefined) return invoke(facts, code, 'load', {})
   if (!loaded.ok) return failDeploy(loaded)
   const isStored = holders.some((version) => version.code?.hash === code.hash)
-  const invalid = handlersInvalid(loaded, request) ?? (isStored ? undefined : loaded.missingType)
+  const invalid =
+    handlersInvalid(loaded, request) ?? (isStored ? undefined : newCodeInvalid(code.source, loaded))
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }

@@ -19,12 +19,15 @@ import {
   ModelError,
   parseQuorum,
   type Quorum,
+  REPLICATION_OPTIONS,
   type Sibling,
   type Value
 } from '@halley/model'
+import { unknownName } from '@halley/model/spelling'
 import type { ObjectsOptions } from '../options.ts'
 import { hasRivals, hasSay } from '../rivals.ts'
 import type { CommitStep, EventFacts, Step } from '../step.ts'
+import { isClass } from './class-upgrade.ts'
 import { mergedBy } from './merge.ts'
 import {
   areEqual,
@@ -69,6 +72,7 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit
+  if (request.op === 'put' && request.code !== undefined && !isClass(content.code)) checkNames(choice, before)
   // The version may have the quorum that a sibling has chosen since. A choice that the event has left alone must not undo that.
   const hasSibling = facts.live.some(
     (other) => !parents.includes(other) && before && areRelated(other, before)
@@ -95,6 +99,16 @@ function parentsOf({ born }: Content, { supersedes }: Edit, facts: EventFacts): 
 
 function isMerged({ state }: Content, facts: EventFacts): boolean {
   return mergedBy(facts).some((outcome) => outcome.ok && outcome.state === state)
+}
+
+/** Refuses the unknown options of new code. Those that the object has stored stay, so that they block no deploy. */
+function checkNames(choice: Choice, before: Sibling | undefined): void {
+  const stored = Object.keys((before && choiceOf(before)) ?? {})
+  const unknown = Object.keys(choice).find(
+    (name) => !REPLICATION_OPTIONS.includes(name) && !stored.includes(name)
+  )
+  if (unknown !== undefined)
+    throw new ModelError('QUORUM_INVALID', unknownName('replication', unknown, REPLICATION_OPTIONS))
 }
 
 function ownQuorum({ n, r, w }: Choice, base: Quorum): Quorum | undefined {

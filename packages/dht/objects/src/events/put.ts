@@ -16,6 +16,7 @@ import {
   type Failure,
   HANDLER_CHARACTERS,
   HANDLERS,
+  misspeltCode,
   type PutRequest,
   type Sibling
 } from '@halley/model'
@@ -56,7 +57,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   const [outcome] = facts.outcomes
   if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
   if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
-  const invalid = handlersInvalid(outcome, request) ?? outcome.missingType
+  const invalid = handlersInvalid(outcome, request) ?? newCodeInvalid(request.code, outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
 
@@ -124,6 +125,11 @@ export function handlersInvalid({ handlers }: Succeeded, { claim }: PutRequest):
     tooLong === undefined ? `${handlers.length} handlers` : `a handler named "${tooLong.slice(0, 80)}…"`
   const message = `the code defines ${what}; at most ${most} methods may be named on…, with at most ${HANDLER_CHARACTERS} characters each`
   return { code: 'CODE_INVALID', message }
+}
+
+/** A failure for the mistakes that only code which is already stored may have. */
+export function newCodeInvalid(source: string, { handlers, missingType }: Succeeded): Failure | undefined {
+  return misspeltCode(source, handlers) ?? missingType
 }
 
 // A put without code has a value; this was checked on arrival.

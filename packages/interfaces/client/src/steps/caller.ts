@@ -45,9 +45,12 @@ const TEMPORARY = ['FETCH_FAILED', 'TIMEOUT']
  */
 export function steps<Functions = Record<string, (...args: unknown[]) => unknown>>(
   url: string,
-  { attempts = 5, timeoutMs = 120_000 }: StepsOptions = {}
+  { attempts = 5, timeoutMs = 120_000, ...others }: StepsOptions = {}
 ): Steps<Functions> {
   if (!/^https?:\/\//i.test(url)) throw new TypeError('steps() needs the URL of a server of steps')
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    throw new TypeError(`steps() has no option ${unknown}; it has attempts and timeoutMs`)
   if (!Number.isSafeInteger(attempts) || attempts < 1)
     throw new TypeError('the option attempts of steps() is a whole number from 1')
   if (!Number.isFinite(timeoutMs) || timeoutMs <= 0)

@@ -1,10 +1,12 @@
 // `halley-dht/steps/server`: runs the steps of workflows in the author's own process (docs/build/workflows.md). It checks each request as
 // Standard Webhooks prescribes, calls the function, and keeps nothing: the workflow (caller.ts) does the retrying.
+
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { inspect } from 'node:util'
 import { wallMs } from '@halley/clock'
+import { unknownOption } from '@halley/model/spelling'
 import { BODY_BYTES, pack, type StepAnswer, type StepCall, unpack } from './protocol.ts'
 
 export interface ServeStepsOptions {
@@ -62,10 +64,10 @@ class Rejection extends Error {
  * Serves the functions that are own properties of the object, under any path.
  * @throws TypeError if the secret is missing or malformed
  */
-export function serveSteps(
-  functions: object,
-  { secret, onError = console.error }: ServeStepsOptions
-): StepServer {
+export function serveSteps(functions: object, options: ServeStepsOptions): StepServer {
+  const fault = unknownOption('serveSteps', options, { secret: true, onError: true })
+  if (fault !== undefined) throw new TypeError(fault)
+  const { secret, onError = console.error } = options
   const secrets = signingKeysOf(secret)
   const serve = async (header: Header, body: Body): Promise<Reply> => {
     try {

@@ -8,6 +8,7 @@
 import type { RoomHandle } from '@halley/aso/room'
 import { retry } from '@halley/clock'
 import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/model/recovery'
+import { unknownOption } from '@halley/model/spelling'
 import { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import type { Client } from '../client.ts'
@@ -115,6 +116,8 @@ export class HalleyProvider {
     doc: Y.Doc,
     options: ProviderOptions = {}
   ) {
+    const fault = unknownOption('HalleyProvider', options, { args: true, awareness: true, connect: true })
+    if (fault !== undefined) throw new TypeError(fault)
     this.doc = doc
     this.awareness = options.awareness ?? new Awareness(doc)
     this.#ownsAwareness = options.awareness === undefined

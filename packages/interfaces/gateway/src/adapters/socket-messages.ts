@@ -3,7 +3,7 @@ import { isPlainObject, outlineOf, startOfProperty } from '@halley/model'
 import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { BODY_LIMITS, GATEWAY_LIMITS } from '../limits.ts'
-import { invalid } from '../parsing/read-request.ts'
+import { invalid, refusedName } from '../parsing/read-request.ts'
 import type { RouteDescription } from '../routes/description.ts'
 
 export interface Message {
@@ -96,8 +96,7 @@ export function readHeaders(
   const headers: Record<string, string> = {}
   for (const name in given) {
     const [lower, value] = [name.toLowerCase(), given[name]]
-    if (!names.has(lower))
-      throw invalid(`unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`)
+    if (!names.has(lower)) throw invalid(`unknown header ${refusedName(name, [...names])}`)
     if (typeof value !== 'string') throw invalid(`the header ${lower} is not text`)
     headers[lower] = value
   }

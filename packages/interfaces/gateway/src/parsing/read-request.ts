@@ -7,6 +7,7 @@
 //   GET /v1/objects/greeting?payload=%7B%22name%22%3A%22Ann%22%7D&wait=60s
 //
 // Unknown parameters and properties are refused, not ignored. Otherwise a typo such as `{"vlaue": 1}` would store an empty object.
+
 import {
   boxedFromJson,
   decodeContext,
@@ -20,6 +21,7 @@ import {
   unlessInvalid,
   type Value
 } from '@halley/model'
+import { nearestName } from '@halley/model/spelling'
 import type {
   DeleteOptions,
   DeployOptions,
@@ -184,8 +186,14 @@ export function checkProperties(call: Call, body: Body, advice = ''): Record<str
   const allowed = Object.keys(call.about.body ?? {})
   const unknown = Object.keys(json).find((name) => !allowed.includes(name))
   if (unknown === undefined) return json
-  const name = JSON.stringify(unknown.slice(0, 100))
-  throw invalid(`the body has an unknown property ${name}; allowed: ${allowed.join(', ')}`)
+  throw invalid(`the body has an unknown property ${refusedName(unknown, allowed)}`)
+}
+
+/** The end of a message about a name that is not allowed. */
+export function refusedName(name: string, allowed: readonly string[]): string {
+  const quoted = JSON.stringify(name.slice(0, 100))
+  if (allowed.length === 0) return `${quoted}; none are allowed here`
+  return `${quoted}; the nearest one is "${nearestName(name, allowed)}"; allowed: ${allowed.join(', ')}`
 }
 
 export function jsonOf(body: Body): unknown {
@@ -215,10 +223,7 @@ export function readQuery(call: Call): Record<string, string> {
   for (const part of call.query.split('&')) {
     if (part === '') continue
     const [name = '', value = ''] = part.split(/=(.*)/s).map(decodeQuery)
-    if (!allowed.includes(name)) {
-      const names = allowed.length === 0 ? 'none are allowed here' : `allowed: ${allowed.join(', ')}`
-      throw invalid(`unknown query parameter ${JSON.stringify(name.slice(0, 100))}; ${names}`)
-    }
+    if (!allowed.includes(name)) throw invalid(`unknown query parameter ${refusedName(name, allowed)}`)
     if (found[name] !== undefined) throw invalid(`the query gives ${name} twice`)
     found[name] = value
   }

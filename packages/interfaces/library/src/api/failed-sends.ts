@@ -2,7 +2,7 @@
 // failed sends of its objects, as "dead letters" (ordered/order/src/outbox/dead-letters.ts).
 
 import { type DeadLettersPage, groupOf, PAGE_SENDS } from '@halley/cores'
-import { checked, invalidRequest } from '@halley/local-client'
+import { checked, invalidRequest, refuseUnknown } from '@halley/local-client'
 import { orderedKey, parseKey, type SendError, type SendSummary } from '@halley/model'
 import type { Ask } from '../backup/ask.ts'
 import { exportedSend, isSendId } from '../backup/outbox.ts'
@@ -73,6 +73,8 @@ export interface FailedSends {
 
 type Letter = DeadLettersPage['letters'][number]
 
+const SELECTION = { key: true, id: true, to: true } as const
+
 /** A page of the listing ends as soon as it has this many sends. */
 const LISTED = 500
 
@@ -138,6 +140,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
 
   return {
     async list(listing = {}) {
+      refuseUnknown('failed.list', listing, { ...SELECTION, next: true })
       const sends: FailedSend[] = []
       for await (const { group, letters, following } of pages(listing)) {
         for (const letter of letters)
@@ -147,7 +150,9 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
       return { sends }
     },
 
-    async resend({ force = false, newId = false, ...filter }) {
+    async resend(options) {
+      refuseUnknown('failed.resend', options, { ...SELECTION, all: true, force: true, newId: true })
+      const { force = false, newId = false, ...filter } = options
       if (typeof force !== 'boolean' || typeof newId !== 'boolean')
         throw invalidRequest('"force" and "newId" are true or false')
       const total = { resent: 0, needForce: 0, skipped: 0 }
@@ -166,6 +171,7 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     },
 
     async discard(filter) {
+      refuseUnknown('failed.discard', filter, { ...SELECTION, all: true })
       let count = 0
       for (const [group, letters] of await selected(filter))
         count += await change(letters, (serials) => ask({ kind: 'discard', group, serials }))

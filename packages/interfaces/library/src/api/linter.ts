@@ -60,7 +60,7 @@ export class Linter {
       program.length <= INLINE_CHARACTERS
         ? warningsOf(program, [], { withSiblings: true })
         : await this.#inThread(program)
-    return findingsOf(program, sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf))
+    return findingsOf(sandbox === undefined ? found : inOwnFiles(code, found, sandbox.originOf))
   }
 
   async #inThread(program: string): Promise<Warning[]> {

@@ -2,7 +2,7 @@
 // (running-node.ts) and a node of the test network share them.
 import type { NodeClasses } from '@halley/classes'
 import type { Node, NodeOptions } from '@halley/cores'
-import { HalleyError } from '@halley/local-client'
+import { HalleyError, refuseUnknown } from '@halley/local-client'
 import { defined, type Membership, type Millis, type ObjectLimits } from '@halley/model'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
 import type { Health, ObservedDisk, ObservedNetwork } from '../health/health.ts'
@@ -41,7 +41,10 @@ export function operating(parts: OperatedParts): Operating {
     peers: () => peersOf(parts),
     status: () => statusOf(parts),
     health: () => health.view(),
-    readiness: ({ ordered = false } = {}) => health.readiness(ordered),
+    readiness: (options = {}) => {
+      refuseUnknown('readiness', options, { ordered: true })
+      return health.readiness(options.ordered ?? false)
+    },
     drain: (ms) => health.drain(ms),
     ring: () => ringView(node, network.self, settings.quorum.n, parts.addressesOf),
     hints: () => node.copies.hints,

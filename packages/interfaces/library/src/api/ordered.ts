@@ -5,7 +5,7 @@ import type { Arrivals, ClassParts, Scan } from '@halley/classes'
 import { steadyMs } from '@halley/clock'
 import type { GroupView } from '@halley/cores'
 import type { Client, Logged, Logs } from '@halley/local-client'
-import { checked, HalleyError, invalidRequest } from '@halley/local-client'
+import { checked, HalleyError, invalidRequest, refuseUnknown } from '@halley/local-client'
 import {
   isOwnKey,
   type Key,
@@ -54,6 +54,8 @@ export interface OrderedParts {
   readonly groups: () => number | undefined
 }
 
+const ROWS_OPTIONS = { prefix: true, start: true, end: true, after: true, reverse: true, limit: true }
+
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
 
@@ -94,7 +96,9 @@ export function orderedApi({
   }
   const listing = new OrderedListing(ask, groupCount)
 
-  async function cancel(key: string, { id, force = false }: CancelOptions = {}): Promise<number> {
+  async function cancel(key: string, options: CancelOptions = {}): Promise<number> {
+    refuseUnknown('cancel', options, { id: true, force: true })
+    const { id, force = false } = options
     const fullKey = checkedOrderedKey(key)
     if (typeof force !== 'boolean' || (id !== undefined && !isSendId(id)))
       throw invalidRequest('"id" is the id of a send, and "force" true or false')
@@ -102,7 +106,9 @@ export function orderedApi({
     return (await ask({ kind: 'cancel', key: fullKey, id, withMessages: force })).count
   }
 
-  async function recover({ dryRun = false } = {}): Promise<Recovery> {
+  async function recover(options: { readonly dryRun?: boolean } = {}): Promise<Recovery> {
+    refuseUnknown('recover', options, { dryRun: true })
+    const { dryRun = false } = options
     const missing = missingHomes()
     const foreign = dryRun ? [] : await recoverForeign()
     const before = await survey(dryRun ? 'order.survey' : 'order.recover')
@@ -166,25 +172,34 @@ export function orderedApi({
     source: client.source.bind(client),
     import: async (key, versions, options) =>
       importOrdered(importParts, checkedOrderedKey(key), key, versions, options),
-    rows: async (key, options = {}) => listRows(ask, checkedOrderedKey(key), options),
+    rows: async (key, options = {}) => {
+      refuseUnknown('rows', options, ROWS_OPTIONS)
+      return listRows(ask, checkedOrderedKey(key), options)
+    },
     logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
     },
     keys: (options) => listing.keys(options),
-    export: async (cursor, { classes } = {}) => {
+    export: async (cursor, options = {}) => {
+      refuseUnknown('export', options, { classes: true })
+      const { classes } = options
       const prefixes =
         classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
       const wanted = prefixes && [RESERVED_PREFIX, ...prefixes]
       return exportOrdered(ask, groupCount, (...asked) => listing.exportPage(...asked), cursor, wanted)
     },
-    importSends: async (lines, { dryRun = false } = {}) => {
+    importSends: async (lines, options = {}) => {
+      refuseUnknown('importSends', options, { dryRun: true })
       const sends = readSendLines(lines)
       if (standing?.trust.isOpenNetwork) await checkMayImport(ask, groupCount, sends)
-      if (!dryRun) await importing(() => importSends(ask, groupCount, sends))
+      if (!options.dryRun) await importing(() => importSends(ask, groupCount, sends))
     },
-    cut: (options) => takeCut(ask, groupCount, options),
+    cut: async (options) => {
+      refuseUnknown('cut', options, { id: true, leaseMs: true, above: true, isImport: true })
+      return takeCut(ask, groupCount, options)
+    },
     traffic: async () => {
       const all: Record<string, number> = {}
       const answers = await askEachGroup(await groupCount(), (group) => ask({ kind: 'traffic', group }))
@@ -194,7 +209,10 @@ export function orderedApi({
     },
     cancel,
     failed: failedSends(ask, groupCount),
-    exportOne: async (key, options) => listing.exportOne(checkedOrderedKey(key), key, options),
+    exportOne: async (key, options = {}) => {
+      refuseUnknown('exportOne', options, { next: true, withRows: true })
+      return listing.exportOne(checkedOrderedKey(key), key, options)
+    },
     groups: async () => {
       const views = await groups()
       return askEachGroup(views.length, (group) => withRaisedRevision(ask, views[group] as GroupView))

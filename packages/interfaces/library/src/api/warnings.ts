@@ -1,7 +1,6 @@
 // Adds the linter's findings to the result of a put or a deploy. It is apart from linter.ts, because the test network uses it too, also in a browser.
 import type { Warning } from '@halley/aso/lint'
 import { type PutOptions, type WriteResult, warnAuthor } from '@halley/local-client'
-import { codeWarnings } from '@halley/model/spelling'
 import type { ObjectStore } from './api.ts'
 
 export type Findings = readonly Warning[]
@@ -53,10 +52,8 @@ export function programIn(code: string): string {
 }
 
 /** What a node reports about a program. @param placed the linter's warnings, at their places in the author's files */
-export function findingsOf(program: string, placed: readonly Warning[]): Findings {
-  // The text also shows handlers that the syntax hides, such as those of an object that a function returns.
-  const misspelt = codeWarnings(program).filter((message) => !placed.some((one) => one.message === message))
-  const warnings = [...misspelt.map((message) => ({ message })), ...placed]
+export function findingsOf(placed: readonly Warning[]): Findings {
+  const warnings = [...placed]
   const omitted = warnings.splice(MAX_WARNINGS).length
   if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
   return warnings

@@ -19,6 +19,7 @@ import {
   RING_PARTITIONS,
   TUNING_OPTIONS
 } from '@halley/model'
+import { unknownName } from '@halley/model/spelling'
 import {
   type PrivateKey,
   type ServiceFactories,
@@ -103,17 +104,19 @@ export function withAddressLists(options: CreateNodeOptions): CreateNodeOptions 
   return { ...options, ...lists }
 }
 
+const TUNING_NAMES = Object.entries(NODE_DEFAULTS).flatMap(([name, value]) =>
+  typeof value === 'number' ? name : []
+)
+
 /** @throws HalleyError PLACEMENT_INVALID, TUNING_INVALID; ModelError QUORUM_INVALID */
 export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   const { n, r, w, tuning = {} } = options
   for (const [name, value] of Object.entries(tuning)) {
-    const isKnown = typeof NODE_DEFAULTS[name as keyof NodeOptions] === 'number'
+    if (!TUNING_NAMES.includes(name)) throw badTuning(unknownName('tuning', name, TUNING_NAMES))
     const row = (TUNING_OPTIONS as OptionTable)[name]
     const least = row?.type === 'duration' && row.mayBeZero ? 0 : 1
-    if (!isKnown || typeof value !== 'number' || !Number.isInteger(value) || value < least) {
-      throw badTuning(
-        `tuning ${name} is ${String(value)}; it must be one of the cores' options and a whole number of at least ${least}`
-      )
+    if (typeof value !== 'number' || !Number.isInteger(value) || value < least) {
+      throw badTuning(`tuning ${name} is ${String(value)}; it must be a whole number of at least ${least}`)
     }
   }
   const { partitions = NODE_DEFAULTS.partitions, transfersAtOnce = NODE_DEFAULTS.transfersAtOnce } = tuning
@@ -179,7 +182,7 @@ function limitsOf(given: Partial<ObjectLimits>): ReturnType<typeof limitsByAutho
   const chosen = Object.entries(given).filter(([, value]) => value !== undefined)
   for (const [name, value] of chosen) {
     if (!Object.hasOwn(OBJECT_LIMITS, name))
-      throw badTuning(`there is no limit ${name}; the limits are ${Object.keys(OBJECT_LIMITS).join(', ')}`)
+      throw badTuning(unknownName('limits', name, Object.keys(OBJECT_LIMITS)))
     check('TUNING_INVALID', `the limit ${name}`, LIMIT_OPTIONS[name as keyof ObjectLimits], value)
   }
   return limitsByAuthor(given)

@@ -20,6 +20,7 @@ import {
   isPlainObject,
   loweredSandboxLimits,
   lowerLimits,
+  misspeltCode,
   OBJECT_LIMITS,
   type ObjectLimits,
   sandboxLimits,
@@ -47,7 +48,7 @@ import {
   withRenamedFields
 } from './crdt.ts'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
-import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
+import { checkSends, refused, runOrdered, trialRefusal } from './ordered.ts'
 
 export const EVENTS = [
   'get',
@@ -130,6 +131,8 @@ export async function runEvent(
     ...given,
     event: event === 'put' ? eventOf(event, trial, payload) : eventOf('load', trial, undefined)
   })
+  const misspelt = first.outcome.ok ? misspeltCode(code, first.outcome.handlers) : undefined
+  if (misspelt !== undefined) return refused(misspelt, first.outcome.usage)
   const declaration = declarationOf(first)
   const invoke = async (invocation: Parameters<typeof run>[0]) =>
     withCheckedFields(await run(invocation), declaration)

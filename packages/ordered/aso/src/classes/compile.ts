@@ -4,7 +4,8 @@
 //
 // The entry exports `adapt(Class, "Seats", { book: … }, fields)`. With `fields.isShared`, onUpgrade's `this` and `previous` share their objects (previous.ts).
 
-import type { ClassLimits } from '@halley/model'
+import { type ClassLimits, misspeltHandler, REPLICATION_OPTIONS } from '@halley/model'
+import { unknownName } from '@halley/model/spelling'
 import type { Sources } from '../bundle/sources.ts'
 import { keyOf } from '../syntax/tree.ts'
 import { ArgumentChecks } from './arguments.ts'
@@ -41,6 +42,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   if (exported === undefined) return undefined
   const chain = await chainOf(sources, exported)
   checkFields(chain)
+  checkSpelling(chain, sources)
   checkInitialValues(chain)
   const edits = renamePrivates(chain)
   catchVoided(chain, edits)
@@ -86,6 +88,27 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
     entry,
     limits: declaredLimits(chain),
     isAlwaysWritable: isAlwaysWritable(chain)
+  }
+}
+
+/** A node sees neither the private methods of a class nor its fields. The names in packages are not the author's to change. */
+function checkSpelling(chain: readonly Declared[], sources: Sources): void {
+  for (const { module, member } of membersIn(chain)) {
+    if (!sources.isOwn(module.path) || !('key' in member) || member.static) continue
+    const name = keyOf(member) ?? ''
+    const misspelt = member.type === 'ClassMethod' && member.kind === 'method' && misspeltHandler(name)
+    if (misspelt) throw module.mistake(member, misspelt)
+    if (
+      name !== 'replication' ||
+      member.type !== 'ClassProperty' ||
+      member.value?.type !== 'ObjectExpression'
+    )
+      continue
+    for (const property of member.value.properties) {
+      const option = 'key' in property ? keyOf(property) : undefined
+      if (option !== undefined && !REPLICATION_OPTIONS.includes(option))
+        throw module.mistake(property, unknownName('replication', option, REPLICATION_OPTIONS))
+    }
   }
 }
 

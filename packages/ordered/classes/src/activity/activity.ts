@@ -2,7 +2,7 @@
 // (packages/dht/local-client/src/logs.ts, tally.ts), and nothing travels until somebody asks.
 // Logs may be private, so a node answers only the peers that may also export its objects.
 
-import { checked, invalidRequest, Logs } from '@halley/local-client'
+import { checked, invalidRequest, Logs, refuseUnknown } from '@halley/local-client'
 import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary, Disks } from './api.ts'
@@ -48,7 +48,9 @@ export class ClassActivity implements Activity {
     parts.logs.onFailure = (key, source, failure, at) => this.#failed(key, source, failure, at)
   }
 
-  async logs(name: string, { next, id }: ClassLogsOptions = {}): Promise<ClassLogs> {
+  async logs(name: string, options: ClassLogsOptions = {}): Promise<ClassLogs> {
+    refuseUnknown('activity.logs', options, { next: true, id: true })
+    const { next, id } = options
     if (id !== undefined) checked(() => instanceKey(name, id))
     const cursor = next === undefined ? {} : readCursor(next)
     if (cursor === undefined) throw invalidRequest('"next" is that of an earlier answer')

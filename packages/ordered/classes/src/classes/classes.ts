@@ -22,6 +22,7 @@ import {
   isWorkflow,
   LruMap,
   mergeTimers,
+  misspeltCode,
   parseClassName,
   sha256,
   type Timer,
@@ -66,6 +67,7 @@ import { tryIndexes } from './index-trial.ts'
 import { Indexes } from './indexes.ts'
 import { migrationWarning, UnfinishedMigrations } from './migrations.ts'
 import { openWarnings, partialMark } from './open-network.ts'
+import { checkedOptions } from './options.ts'
 import { checkCreator, newCreator } from './owners.ts'
 import { type ClassParts, scan, scannerOf } from './parts.ts'
 import {
@@ -143,17 +145,21 @@ export class NodeClasses {
       ...this.indexes.api,
       join: this.rooms.join,
       connections: this.rooms.connections,
-      deploy: (name, options) => this.#deploy(name, options),
-      tryUpgrade: (name, options) => this.#tryUpgrade(name, options),
-      rollback: (name, version, ownership) => this.#rollback(name, version, ownership),
-      pause: (name, ownership) => this.#changeRollout(name, (record) => paused(name, record), ownership),
-      resume: (name, ownership) => this.#changeRollout(name, resumed, ownership),
-      hold: (...asked) => this.#hold(...asked),
-      remove: (name, options) => this.#remove(name, options),
+      deploy: async (name, options) => this.#deploy(name, checkedOptions('deploy', options)),
+      tryUpgrade: async (name, options) => this.#tryUpgrade(name, checkedOptions('tryUpgrade', options)),
+      rollback: async (name, version, ownership) =>
+        this.#rollback(name, version, checkedOptions('rollback', ownership)),
+      pause: async (name, ownership) =>
+        this.#changeRollout(name, (record) => paused(name, record), checkedOptions('pause', ownership)),
+      resume: async (name, ownership) =>
+        this.#changeRollout(name, resumed, checkedOptions('resume', ownership)),
+      hold: async (name, leaseMs, options) => this.#hold(name, leaseMs, checkedOptions('hold', options)),
+      remove: async (name, options) => this.#remove(name, checkedOptions('remove', options)),
       list: () => this.#list(),
       status: (name) => this.#status(name),
-      instances: (name, options) => this.#instances(name, options),
-      runs: async (name, options) => listRuns(this.api, await this.#workflow(name), options),
+      instances: async (name, options) => this.#instances(name, checkedOptions('instances', options)),
+      runs: async (name, options) =>
+        listRuns(this.api, await this.#workflow(name), checkedOptions('runs', options)),
       countFailedCleanups: async (name) => countFailedCleanups(this.api, await this.#workflow(name)),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
@@ -279,7 +285,9 @@ export class NodeClasses {
     const code = codeToStore(options.code, former?.code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const isStored = before?.versions.some(({ hash }) => hash === version.hash)
-    if (missingType !== undefined && !isStored) throw errorOf(missingType)
+    const methods = description.methods.map((method) => method.name)
+    const invalid = isStored ? undefined : (misspeltCode(code, methods) ?? missingType)
+    if (invalid !== undefined) throw errorOf(invalid)
     const change = async (before: ClassRecord | undefined, trial?: UpgradeTrial): Promise<ClassRecord> => {
       const existing = unlessRemoved(before)
       checkCreator(this.#parts, `the class ${name}`, existing, options)

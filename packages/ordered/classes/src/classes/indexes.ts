@@ -8,6 +8,7 @@
 //   trial        a deploy's test of its upgrade on copies of some instances, which shows the indexed fields that change (index-trial.ts)
 //   presumed     only the trial says that the stored entries fit, so those that a query returns are checked (`entriesOf`)
 //   correction   entries that this node has computed from upgraded copies. With `isWhole`, they replace the stored index entirely
+
 import { randomBytes } from 'node:crypto'
 import {
   declaredTypes,
@@ -23,6 +24,7 @@ import {
 import { checked, HalleyError, invalidRequest } from '@halley/local-client'
 import { CodedError, isPlainObject, meaningOf, parseClassName } from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
+import { unknownName } from '@halley/model/spelling'
 import type { IndexAnswer, IndexCatalog, IndexQuestion, WantedIndex } from '@halley/order'
 import type { VersionView } from './api.ts'
 import { type Catalog, usable } from './catalog.ts'
@@ -513,6 +515,8 @@ export function isBlocked({ details }: HalleyError): boolean {
 /** A misspelled option would otherwise widen the query. */
 function checkOptions(options: unknown, known: readonly string[]): void {
   const isStray = ([name, value]: [string, unknown]): boolean => value !== undefined && !known.includes(name)
-  if (isPlainObject(options) && !Object.entries(options).some(isStray)) return
-  throw invalidRequest(`the query must be an object, and can have only these: ${known.join(', ')}`)
+  if (!isPlainObject(options))
+    throw invalidRequest(`the query must be an object, and can have only these: ${known.join(', ')}`)
+  const [stray] = Object.entries(options).find(isStray) ?? []
+  if (stray !== undefined) throw invalidRequest(unknownName('the query', stray, known))
 }

@@ -5,7 +5,15 @@
 // A release is "in force" until it is rolled back, and the latest one in force is the current one. A class's `previous` is its code before its last deploy.
 
 import { keptPages, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
-import { checked, HalleyError, invalidRequest, unlessFails, unlessUnmet } from '@halley/local-client'
+import {
+  checked,
+  HalleyError,
+  invalidRequest,
+  OWNERSHIP,
+  refuseUnknown,
+  unlessFails,
+  unlessUnmet
+} from '@halley/local-client'
 import { CodedError, isPlainObject, type Value } from '@halley/model'
 import type { ClassView, Ownership } from '../classes/api.ts'
 import type { NodeClasses } from '../classes/classes.ts'
@@ -108,6 +116,7 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   //   2. If the current release has this code and page already, nothing is added.
   //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is appended.
   async function add(options: ReleaseOptions): Promise<Release> {
+    refuseUnknown('releases.add', options, { ...OWNERSHIP, classes: true, page: true, returnTo: true })
     const { classes: names = [], page: given, returnTo, ...ownership } = options
     const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
     const unknown = names.find((name) => !deployed.some((view) => view.name === name))

@@ -1,6 +1,6 @@
 // `node.room`: connects the generic handle of a room (ordered/aso/src/rooms/handle.ts) to this node, which opens its connections.
 import { type RoomHandle, type RoomTransport, roomHandle } from '@halley/aso/room'
-import { HalleyError } from '@halley/local-client'
+import { checkOptions, HalleyError } from '@halley/local-client'
 import type { Value } from '@halley/model'
 import { recoveryPauseMs } from '@halley/model/recovery'
 import { backoffMs } from '@halley/model/retries'
@@ -18,8 +18,10 @@ export function roomOf<T>(
   { join, sleep, stopping, during }: HandleParts,
   name: string,
   id: string,
-  { presence, keepTrying, args = [] as never, ...caller }: NodeRoomOptions<T>
+  given: NodeRoomOptions<T>
 ): RoomHandle<T> {
+  checkOptions('room', given)
+  const { presence, keepTrying, args = [] as never, ...caller } = given
   let latest: string | undefined
   const transport: RoomTransport = {
     HalleyError,

@@ -1,5 +1,6 @@
 // The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error repeats a URL, a header or a secret, because any of
 // them may hold a credential.
+
 import { readFileSync } from 'node:fs'
 import type { NodeOptions } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
@@ -15,6 +16,7 @@ import {
   route,
   unlessInvalid
 } from '@halley/model'
+import { nearestName } from '@halley/model/spelling'
 import { credentialsIn, type Header } from './credentials.ts'
 import { Mask, SHORTEST_CREDENTIAL } from './masking.ts'
 
@@ -137,7 +139,9 @@ function destinationOf(options: unknown): Destination {
   if (!isPlainObject(options)) throw invalid('it needs an object with "url" and "classes"')
   const unknown = Object.keys(options).find((field) => !FIELDS.includes(field))
   if (unknown !== undefined)
-    throw invalid(`there is no field "${unknown}"; the fields are ${FIELDS.join(', ')}`)
+    throw invalid(
+      `there is no field "${unknown}"; the nearest one is "${nearestName(unknown, FIELDS)}"; the fields are ${FIELDS.join(', ')}`
+    )
   const { classes, secret = [], headers = {}, private: allowsPrivate = false } = options
   const { timeout, quoteKey = false, mask = [], reveal = [] } = options
   const url = httpUrlOf(readCredential(options.url, '"url"'), '"url"')

@@ -1,0 +1,28 @@
+// The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class would be deployed.
+import { OWNERSHIP, refuseUnknown } from '@halley/local-client'
+import type { OptionNames } from '@halley/model/spelling'
+import type { RunsOptions } from '../workflows/listing.ts'
+import type { ClassOptions, InstancesOptions, TryUpgradeOptions } from './api.ts'
+
+const VERSION = { ...OWNERSHIP, code: true, percent: true } as const
+
+const METHODS = {
+  deploy: { ...VERSION, dryRun: true } satisfies OptionNames<ClassOptions>,
+  tryUpgrade: { ...VERSION, limit: true, next: true } satisfies OptionNames<TryUpgradeOptions>,
+  rollback: OWNERSHIP,
+  pause: OWNERSHIP,
+  resume: OWNERSHIP,
+  hold: { ...OWNERSHIP, isRenewal: true },
+  remove: { ...OWNERSHIP, force: true },
+  instances: { next: true, outdated: true } satisfies OptionNames<InstancesOptions>,
+  runs: { state: true, limit: true, next: true } satisfies OptionNames<RunsOptions>
+}
+
+/** @throws HalleyError REQUEST_INVALID */
+export function checkedOptions<Options extends object | undefined>(
+  method: keyof typeof METHODS,
+  options: Options
+): Options {
+  refuseUnknown(`classes.${method}`, options ?? {}, METHODS[method])
+  return options
+}
