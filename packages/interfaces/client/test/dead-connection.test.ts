@@ -129,7 +129,13 @@ test('the client uses no dead connection that the program has left in the pool',
 test('a WebSocket that the program has installed gets the standard arguments', WITH_TLS, async (t) => {
   const { WebSocket } = globalThis
   t.after(() => Object.assign(globalThis, { WebSocket }))
-  Object.assign(globalThis, { WebSocket: OtherWebSocket })
+  // Like that of jsdom, it takes no options in place of the subprotocols.
+  class StandardWebSocket extends OtherWebSocket {
+    constructor(url: string, protocols: string[]) {
+      super(url, [...protocols])
+    }
+  }
+  Object.assign(globalThis, { WebSocket: StandardWebSocket })
   const { connection } = await startSite(t)
   assert.deepEqual((await connection.ask(GET, TERMS)).body.offered, ['halley.pieces', 'halley.types'])
 })
