@@ -7,6 +7,7 @@ import { zeroNonceSigner } from '../../../../test/support/small-order.ts'
 import { LIMIT_MS } from '../../../../test/support/wait.ts'
 import { createUser, ownedKeys, type RuleChanges, type User } from '../src/index.ts'
 import { Signatures, sign } from '../src/owned/cryptography.ts'
+import { OwnedKeys } from '../src/owned/owned-keys.ts'
 
 const validator = `export default {
   onValidate: ({ value, deleted }) => deleted ?? (typeof value?.text === 'string' && value.text.length <= 280)
@@ -293,7 +294,8 @@ test("a writer's signature with a point of small order is refused, and one that 
 
   const [rules] = await home.node.owned.read(key)
   await plant(key, [rules as SignedEntry, signed])
-  const { entries, forged } = await as(ann).get(key)
+  // Unlike `ownedKeys`, this checks the signatures, as a client of a gateway does.
+  const { entries, forged } = await new OwnedKeys(home.node.owned, {}).get(key)
   assert.deepEqual([entries.map(({ author }) => author), forged], [[writer.key], 0])
   assert.equal(await put(key, [signed, await entryOf(ann, key, {})]), 'stored')
   assert.equal(await new Signatures().isValid(key, { ...signed, body: '"altered"' }), false)
