@@ -251,12 +251,15 @@ async function passOn<T>(result: Promise<T> | T): Promise<T> {
 }
 
 async function parseHashes(given: unknown, name: string): Promise<Buffer> {
-  const isLines = Array.isArray(given) && given.every((line) => typeof line === 'string')
-  if (!isLines && typeof given !== 'string')
-    throw invalid(`"${name}" has to be a list of info-hashes, or a text with one in each line`)
+  const wrongType = () =>
+    invalid(`"${name}" has to be a list of info-hashes, or a text with one in each line`)
+  const lines = typeof given === 'string' ? linesOf(given) : given
+  // The HTTP gateway passes a long list as an iterator.
+  if (!Array.isArray(lines) && !(lines instanceof Iterator)) throw wrongType()
   const list = new HashList()
   let count = 0
-  for (const line of typeof given === 'string' ? linesOf(given) : (given as string[])) {
+  for (const line of lines) {
+    if (typeof line !== 'string') throw wrongType()
     list.add(line)
     if (++count % 20_000 === 0) await setImmediate()
   }

@@ -3,13 +3,13 @@
 // them.
 import {
   type Actor,
+  besidesValue,
   CONTENT_FIELDS,
   decodeRecord,
-  decodeValue,
   defined,
   type ExportedRow,
   encodeRecord,
-  encodeValue,
+  encodeValueOf,
   exportedHandlers,
   exportedSiblings,
   fromLegacyCode,
@@ -18,7 +18,6 @@ import {
   ModelError,
   type NodeId,
   type ObjectRecord,
-  PLAIN_VALUE_BYTES,
   parseQuorum,
   type Quorum,
   REPLICAS,
@@ -29,6 +28,8 @@ import {
   toJson,
   type Value,
   WireError,
+  type WithValue,
+  withLazyValue,
   withoutOutranked
 } from '@halley/model'
 import type { Network } from '@halley/network'
@@ -142,10 +143,13 @@ export interface ExportPage {
   readonly next?: string
 }
 
-/** The object as JSON, as `halley export` writes it in a line. */
-export function exportLine({ versions, rows, ...name }: ExportedObject): object {
-  const shown = versions.map(({ value, ...version }) => ({ value: toJson(value), ...version }))
-  const listed = rows && { rows: rows.map((row) => ({ ...row, value: toJson(row.value) })) }
+/** The object as JSON, as `halley export` writes it in a line. @param write gives the JSON of a value */
+export function exportLine(
+  { versions, rows, ...name }: ExportedObject,
+  write = ({ value }: WithValue): unknown => toJson(value)
+): object {
+  const shown = versions.map((version) => ({ value: write(version), ...besidesValue(version) }))
+  const listed = rows && { rows: rows.map((row) => ({ ...besidesValue(row), value: write(row) })) }
   return { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
 }
 
@@ -241,13 +245,12 @@ function versionOf({
   ...sibling
 }: Sibling): ExportedVersion {
   const { state, code, timers, quorum, owner, expiresAt } = sibling
-  return {
-    value: decodeValue(state, 'the state', PLAIN_VALUE_BYTES),
+  return withLazyValue(state, 'the state', {
     ...(code && { code: code.source, handlers: exportedHandlers(code) }),
     ...defined({ signature: code?.signature, timers }),
     ...quorum,
     ...defined({ owner, expiresAt, fields: CONTENT_FIELDS.toHex(sibling) })
-  }
+  })
 }
 
 // ── import ──
@@ -284,7 +287,7 @@ export function recordOf(
 }
 
 function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'> {
-  const { value, code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
+  const { code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
   for (const [name, text] of Object.entries({ code, signature, owner, fields }))
     if (text !== undefined && typeof text !== 'string') throw invalidRequest(`"${name}" has to be a string`)
   if (expiresAt !== undefined && !isWhole(expiresAt))
@@ -299,7 +302,7 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
   return {
     ...(fields === undefined ? {} : fieldsIn(fields)),
     kind: 'value',
-    state: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
+    state: encodeValueOf(version, 'the value'),
     ...(code !== undefined &&
       handlers && { code: fromLegacyCode({ source: code, hash: '', handlers, ...defined({ signature }) }) }),
     ...defined({ timers }),

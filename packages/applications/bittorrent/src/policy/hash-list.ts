@@ -4,6 +4,7 @@ import { ModelError } from '@halley/model'
 
 /** The most info-hashes in a list. Its shards then have 940 KB each (shared-list.ts). */
 const MAX_HASHES = 2_000_000
+const LINE_CHARACTERS = 1024 * 1024
 
 /** A hash of version 2 has 64 digits, of which clients announce the first 40 (BEP 52). */
 const HASH = /^["']?([\da-f]{40})(?:[\da-f]{24})?(?![\da-f])/i
@@ -31,6 +32,8 @@ export class HashList {
   /** @throws ModelError REQUEST_INVALID */
   add(text: string): void {
     const line = ++this.#lines
+    if (text.length > LINE_CHARACTERS)
+      throw new ModelError('REQUEST_INVALID', `line ${line} is longer than 1 MiB`, { line })
     const content = text.trim()
     if (content === '' || /^(?:[#;]|\/\/)/.test(content)) return
     const hashes = hashesIn(content)

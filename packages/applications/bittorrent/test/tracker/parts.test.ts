@@ -158,6 +158,7 @@ test('lists: a line is an info-hash with a comment, or a magnet link; any other 
     assert.equal(parse('# a comment', '', line), hex, line)
   for (const line of [hex.slice(1), `${hex}0`, `x${hex}`, 'magnet:?dn=a', '<html>'])
     assert.throws(() => parse(hex, '', line), { code: 'REQUEST_INVALID', message: /^line 3 / }, line)
+  assert.throws(() => parse(`${hex} ${'x'.repeat(1024 * 1024)}`), /line 1 is longer than 1 MiB/)
   const skipping = new HashList({ skipsInvalid: true })
   await fc.assert(
     fc.property(fc.string(), (line) => skipping.add(`magnet:?xt=urn:btih:${line}`)),

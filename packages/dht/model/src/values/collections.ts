@@ -52,8 +52,18 @@ export const boxedCollection: CollectionBuilder = (items, isMap) => {
   return plainCollection(boxed, isMap)
 }
 
+/** Lets several keys of a collection share one byte array, and still differ (`encodeJson`). */
+export class BoxedBytes {
+  readonly bytes: Uint8Array
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+  }
+}
+
 /** A key without its box. @param size of its collection */
 export function unboxed<T>(key: T, size: number): T {
+  if (key instanceof BoxedBytes) return key.bytes as T
   return size > FEW_KEYS && (key instanceof Number || key instanceof BigInt) ? (key.valueOf() as T) : key
 }
 

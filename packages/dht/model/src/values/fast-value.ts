@@ -236,6 +236,8 @@ const UNSUPPORTED = Symbol('other')
 const NOTHING = new Uint8Array(0)
 let source: Uint8Array = NOTHING
 let sourceBuffer: Buffer | undefined
+/** Shared by the empty byte arrays of a value, which halves their memory. There may be a million. */
+let emptyBuffer: ArrayBuffer | undefined
 let readAt = 0
 let buildCollection = plainCollection
 
@@ -249,6 +251,7 @@ export function decodeFast(bytes: Uint8Array, build = plainCollection): Value | 
   // These bytes may be a part of a large message, which must not stay in memory.
   source = NOTHING
   sourceBuffer = undefined
+  emptyBuffer = undefined
   return value === UNSUPPORTED || readAt !== bytes.length ? undefined : value
 }
 
@@ -341,6 +344,10 @@ function readArgument(additional: number): number {
 }
 
 function readBytes(length: number): Uint8Array {
+  if (length === 0) {
+    emptyBuffer ??= new ArrayBuffer(0)
+    return new Uint8Array(emptyBuffer)
+  }
   const bytes = new Uint8Array(length)
   if (length > SHORT) bytes.set(source.subarray(readAt, readAt + length))
   else for (let index = 0; index < length; index++) bytes[index] = source[readAt + index] as number

@@ -39,6 +39,12 @@ export function outlineOf(text: string, from = 0): Outline {
   return { end: text.length, values, containers }
 }
 
+/** An estimate of the heap that parsing the text takes. */
+export function parsedBytesOf(text: string): number {
+  const { values, containers } = outlineOf(text)
+  return text.length + 24 * values + 32 * containers
+}
+
 export interface OutlinedPart extends Outline {
   /** The name of a property, as it is written. The items of an array have none. */
   readonly name: string | undefined

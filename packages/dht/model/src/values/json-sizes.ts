@@ -10,6 +10,9 @@ const VALUE_ITEMS = PLAIN_VALUE_BYTES + 8_000
 /** JSON values outside states and rows, such as timers, in one line or batch of an export. */
 const OTHER_ITEMS = 262_144
 
+/** A content with no more values takes about as much memory as the note of where it is. */
+const FEW_ITEMS = 4
+
 /** The start of a form such as `$bytes` (json-format.ts), with the type that follows `$object`. */
 const FORM = /"\$(?:bytes|bigint|number|object)"\s*:(?:\s*\[\s*"(Map|Set|Date)")?/g
 
@@ -37,36 +40,57 @@ function wrappersIn(text: string): number {
   return wrappers
 }
 
+/** The text of a `value`, or of a list of `rows`. */
+export interface ImportContent {
+  /** The names and indexes that lead to it. */
+  readonly path: readonly (string | number)[]
+  readonly start: number
+  readonly end: number
+  readonly values: number
+}
+
 /**
  * Checks a line of an export, or the body of an import, which may list several of them as `objects`.
+ * @returns its large contents, in their order. The rest of the text takes little memory to parse
  * @throws ModelError VALUE_TOO_LARGE
  */
-export function checkImportText(text: string): void {
-  if (text.length <= OTHER_ITEMS) return
+export function checkImportText(text: string): ImportContent[] {
+  if (text.length <= OTHER_ITEMS) return []
   const { values } = outlineOf(text)
-  if (values <= OTHER_ITEMS) return
-  const used = values - checkContents(text, 0, ['objects', 'versions'])
-  if (used <= OTHER_ITEMS) return
+  if (values <= OTHER_ITEMS) return []
+  const large: ImportContent[] = []
+  let used = values
+  for (const content of contentsOf(text, 0, [], ['objects', 'versions'])) {
+    checkValueText(text.slice(content.start, content.end), `"${content.path.at(-1)}"`)
+    // The property itself is left to the other limit, which thus bounds their number.
+    used -= content.values - 1
+    if (content.values > FEW_ITEMS) large.push(content)
+  }
+  if (used <= OTHER_ITEMS) return large
   const message = `there are ${used} JSON values outside "value" and "rows"; at most ${OTHER_ITEMS} are allowed`
   throw new ModelError('VALUE_TOO_LARGE', message, { used, allowed: OTHER_ITEMS })
 }
 
 /**
- * Checks the states and rows of the object that begins at `from`, and returns their JSON values.
+ * The states and rows of the object that begins at `from`.
  * @param lists the properties that may list further such objects, the outermost first
  */
-function checkContents(text: string, from: number, lists: readonly string[]): number {
-  let found = 0
+function* contentsOf(
+  text: string,
+  from: number,
+  path: ImportContent['path'],
+  lists: readonly string[]
+): Generator<ImportContent> {
   for (const { name = '', start, end, values } of partsOf(text, from)) {
-    if (name === 'value' || name === 'rows') {
-      checkValueText(text.slice(start, end), `"${name}"`)
-      // The property itself is left to the other limit, which thus bounds their number.
-      found += values - 1
-    } else if (lists.includes(name)) {
+    if (name === 'value' || name === 'rows') yield { path: [...path, name], start, end, values }
+    else if (lists.includes(name)) {
       const inner = lists.slice(lists.indexOf(name) + 1)
-      for (const item of partsOf(text, start))
-        if (item.values > 1) found += checkContents(text, item.start, inner)
+      let at = 0
+      for (const item of partsOf(text, start)) {
+        if (item.name === undefined && item.values > 1)
+          yield* contentsOf(text, item.start, [...path, name, at], inner)
+        at++
+      }
     }
   }
-  return found
 }

@@ -1,6 +1,7 @@
 // How nodes and commands convert values to and from JSON (json-format.ts). They use the fast base64 of Node.js, and check every form that they read.
 import { ModelError } from '../errors.ts'
 import {
+  BoxedBytes,
   boxedCollection,
   type CollectionBuilder,
   contentOf,
@@ -16,7 +17,7 @@ import {
   writeJson
 } from './json-format.ts'
 import { parseJsonText } from './json-text.ts'
-import type { Value } from './value.ts'
+import { type EncodedValue, encodeValue, type Value } from './value.ts'
 
 const TAGGED: JsonWriter = { base64: base64Of }
 const PLAIN: JsonWriter = { base64: base64Of, builtIn: plain }
@@ -95,6 +96,25 @@ export function fromJson(json: unknown): Value {
 /** Like `fromJson`, in linear time, for a value that the node only inspects or encodes. Its keys may be boxed (collections.ts). */
 export function boxedFromJson(json: unknown): Value {
   return readJson(json, BOXING)
+}
+
+/**
+ * Like `encodeValue(fromJson(json))`, in less memory. Each byte array takes 200 bytes of heap, and a
+ * value may have a million, so short ones with the same content are built only once.
+ */
+export function encodeJson(json: unknown, what: string, max: number): EncodedValue {
+  const short = new Map<unknown, Uint8Array>()
+  const isShort = (text: unknown) => typeof text === 'string' && text.length <= 4
+  const distinct = (item: Value) => (item instanceof Uint8Array ? (new BoxedBytes(item) as never) : item)
+  const value = readJson(json, {
+    ...STRICT,
+    bytes: (text) => (isShort(text) ? short.getOrInsertComputed(text, bytesOf) : bytesOf(text)),
+    collection: withoutRepeats((items, isMap) => {
+      const boxed = items.map((item, at) => (isMap && at % 2 === 1 ? item : distinct(item)))
+      return boxedCollection(boxed, isMap)
+    })
+  })
+  return encodeValue(value, what, max)
 }
 
 /**

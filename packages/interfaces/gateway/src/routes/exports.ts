@@ -1,14 +1,24 @@
 // The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
-import { CodedError, checkImportText, fromJson, isPlainObject, parseKey } from '@halley/model'
+import {
+  CodedError,
+  encodeJson,
+  isPlainObject,
+  PLAIN_VALUE_BYTES,
+  parseKey,
+  type WithValue,
+  withLazyValue
+} from '@halley/model'
 import type { ExportedObject, ExportedRows, ExportedVersion, ExportPage, HalleyNode } from 'halley'
 import type { CopyStreams } from 'halley/copy-stream'
 import { exportLine } from 'halley/internal'
 import type { Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { invalid, readFlag, readOwner, readProperties, readQuery } from '../parsing/read-request.ts'
+import { parsed, readImportBody } from '../parsing/large-bodies.ts'
+import { invalid, readFlag, readOwner, readQuery } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
+import { jsonOfValueIn } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
 
 const VERSION = {
@@ -123,7 +133,8 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
     { method: 'GET', path: '/v1/copy', about: COPY, answer: copy },
     jsonRoute('GET', '/v1/export', EXPORT, async ({ query }) => {
       const { objects, ...page } = await exportPage(node, query)
-      return { objects: objects.map(exportLine), ...page }
+      const write = (holder: WithValue) => jsonOfValueIn(holder, true)
+      return { objects: objects.map((object) => exportLine(object, write)), ...page }
     }),
     jsonRoute('POST', '/v1/import', IMPORT, async ({ call, query }) => {
       const { ifNoneMatch } = query
@@ -135,8 +146,7 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
         ...readOwner(call),
         keepRevisions: call.headers['halley-keep-revisions'] === 'true'
       }
-      checkImportText(call.body?.text ?? '')
-      const { objects, ...one } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
+      const { objects, ...one } = readImportBody(call)
       if (objects === undefined) return importOne(node, one, options)
       return { results: await importAll(node, objects, one, options) }
     })
@@ -236,7 +246,7 @@ function readObject(properties: Record<string, unknown>): ExportedObject {
   if (!ordered && (rows ?? series ?? part) !== undefined)
     throw invalid('only an ordered object has rows; add "ordered": true')
   // The node checks the types of these.
-  const parts = { series, part, rows: Array.isArray(rows) ? rows.map(readRow) : rows } as ExportedRows
+  const parts = { series, part, rows: readRows(parsed(rows)) } as ExportedRows
   const name = { key: parseKey(key), ...(ordered && { ordered, ...parts }) }
   // A part of a series of rows has no state, unless it is the last.
   if (part !== undefined && rows !== undefined && versions === undefined && Object.keys(only).length === 0)
@@ -247,9 +257,13 @@ function readObject(properties: Record<string, unknown>): ExportedObject {
   throw invalid('"versions" has to be a list, and replaces the other properties')
 }
 
+function readRows(rows: unknown): unknown {
+  return Array.isArray(rows) ? rows.map(readRow) : rows
+}
+
 function readRow(row: unknown): unknown {
   if (isPlainObject(row) && Object.keys(row).length === ('connection' in row ? 3 : 2) && 'value' in row)
-    return { ...row, value: fromJson(row.value) }
+    return withEncodedValue(row, `the row ${JSON.stringify(String(row.key).slice(0, 100))}`)
   throw invalid('a row has a "key" and a "value", and nothing else')
 }
 
@@ -261,5 +275,10 @@ function readVersion(version: unknown): ExportedVersion {
     throw invalid(`a version has ${what}`)
   }
   // The node checks the types of the other properties.
-  return { ...others, value: fromJson(value) }
+  return withEncodedValue({ ...others, value: parsed(value) }, 'the value')
+}
+
+/** Only the bytes of the value stay in memory while it is imported. */
+function withEncodedValue({ value, ...others }: Record<string, unknown>, what: string): WithValue {
+  return withLazyValue(encodeJson(value, what, PLAIN_VALUE_BYTES), what, others)
 }

@@ -9,7 +9,9 @@ import {
   type ResultDecoder,
   toJson,
   toPlainJson,
-  type Value
+  unreadBytesOf,
+  type Value,
+  type WithValue
 } from '@halley/model'
 import type { Call } from '../call.ts'
 import { JsonText } from '../json-text.ts'
@@ -30,6 +32,14 @@ export function jsonWriterFor(call: Call): JsonWriter {
 
 const writeTyped: JsonWriter = (value) => (value instanceof JsonText ? value : toJson(value))
 const writePlain: JsonWriter = (value) => (value instanceof JsonText ? value : toPlainJson(value))
+
+/** The JSON of a version's or a row's value, which is not decoded if it is lazy. */
+export function jsonOfValueIn(holder: WithValue, withTypes: boolean): unknown {
+  const bytes = unreadBytesOf(holder)
+  const written = bytes && encodedToJson(bytes, withTypes)
+  if (written !== undefined) return new JsonText(written)
+  return withTypes ? toJson(holder.value) : toPlainJson(holder.value)
+}
 
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
 const SMALL_RESULT_BYTES = 2_048
@@ -54,7 +64,7 @@ const [decodeTyped, decodePlain] = [true, false].map(
     }
 ) as [ResultDecoder, ResultDecoder]
 
-function takesTypes({ headers }: Call): boolean {
+export function takesTypes({ headers }: Call): boolean {
   return headers['halley-types'] === 'true'
 }
 

@@ -4,7 +4,7 @@ import type { HalleyNode, ObjectStore } from 'halley'
 import type { Route } from '../call.ts'
 import { readFlag, readKey } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
-import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
+import { jsonOfValueIn, TYPES_HEADER, takesTypes } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
 import { ORDERED_PATH } from './objects.ts'
 
@@ -76,12 +76,14 @@ export function keysRoutes(node: HalleyNode): Route[] {
     ),
     jsonRoute('GET', '/v1/ordered', ORDERED_KEYS, ({ query }) => list(node.ordered, query)),
     jsonRoute('GET', `${ORDERED_PATH}/rows`, ROWS, async ({ call, query }) => {
-      const toJson = jsonWriterFor(call)
       const limit = query.limit === undefined ? undefined : Number(query.limit)
       const key = readKey(call)
       const range = { ...query, reverse: readFlag(query, 'reverse'), limit }
       const { rows, ...page } = await node.ordered.rows(key, range)
-      return { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })), ...page }
+      return {
+        rows: rows.map((row) => ({ key: row.key, value: jsonOfValueIn(row, takesTypes(call)) })),
+        ...page
+      }
     })
   ]
 }

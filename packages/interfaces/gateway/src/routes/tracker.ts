@@ -1,8 +1,7 @@
 // The operator's routes for the BitTorrent trackers of the whole network. See docs/more/bittorrent.md.
-import { outlineOf } from '@halley/model'
 import type { Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { BODY_LIMITS } from '../limits.ts'
+import { readListsBody } from '../parsing/large-bodies.ts'
 import { invalid, readProperties } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
@@ -240,7 +239,7 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
     jsonRoute('GET', list, HASHES, ({ name, query }) => tracker().listHashes(name, readPaging(query))),
     jsonRoute('PUT', list, REPLACE, ({ name, call }) => tracker().replaceList(name, readHashes(call))),
     jsonRoute('POST', list, CHANGE, ({ name, call }) =>
-      tracker().changeList(name, readLists(call, 'this needs a JSON body, such as {"add": ["…"]}'))
+      tracker().changeList(name, readListsBody(call, 'this needs a JSON body, such as {"add": ["…"]}'))
     ),
     jsonRoute('GET', `${path}/keys`, KEYS, ({ query }) => tracker().listKeys(readPaging(query))),
     jsonRoute('POST', `${path}/keys`, ADD_KEY, ({ call }) => tracker().addKey(readInput(call, '{}'))),
@@ -254,16 +253,9 @@ function readInput(call: Call, example: string): Input {
   return readProperties(call, `this needs a JSON body, such as ${example}`)
 }
 
-/** A list may have millions of texts. As many objects would exhaust the heap, so they are refused before they are parsed. */
-function readLists(call: Call, wanted: string): Input {
-  if (call.body?.type === 'json' && outlineOf(call.body.text).containers > BODY_LIMITS.usual.values)
-    throw invalid('a list of torrents may contain only texts, and no objects or further lists')
-  return readProperties(call, wanted)
-}
-
 function readHashes(call: Call): unknown {
   if (call.body?.type === 'code') return call.body.text
-  return readLists(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
+  return readListsBody(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
 }
 
 function readPaging(query: Record<string, string>, unset = 1_000): Paging {

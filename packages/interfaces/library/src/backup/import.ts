@@ -115,15 +115,17 @@ async function checkForm(
 function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
   const [version] = versions
   if (version === undefined) return
-  const { value, code, handlers = [], timers = [], n, r, w } = version
+  const { code, handlers = [], timers = [], n, r, w } = version
   const failure =
     (versions.length > 1 ? SEVERAL_VERSIONS : undefined) ??
     ((n ?? r ?? w) === undefined ? undefined : OWN_QUORUM) ??
     replicaRefusal(code === undefined ? [] : handlers, timers)
   if (failure !== undefined) throw errorOf(failure)
   const hash = UNDER_HASH.exec(key)?.[1]
+  if (hash === undefined) return
+  const { value } = version
   // A large source is stored in pieces. Its own key holds only their number, which cannot be checked against the hash.
-  if (hash === undefined || typeof value === 'number') return
+  if (typeof value === 'number') return
   if (!(typeof value === 'string' || value instanceof Uint8Array) || sha256(value) !== hash)
     throw new HalleyError(
       'VALUE_INVALID',

@@ -6,7 +6,6 @@
 //   { key, series, part: 0, rows }   { key, series, part: 1, rows }   …   { key, series, part: 7, versions }
 
 import {
-  decodedRow,
   isConnectionId,
   isConnectionName,
   NO_GATEWAY,
@@ -28,8 +27,10 @@ import {
   unlessFails
 } from '@halley/local-client'
 import {
+  type EncodedValue,
   type ExportedRow,
   encodeValue,
+  encodeValueOf,
   isPlainObject,
   KEY_BYTES,
   type Key,
@@ -37,7 +38,8 @@ import {
   type ObjectRecord,
   orderedKey,
   sha256,
-  type Value
+  type Value,
+  withLazyValue
 } from '@halley/model'
 import type { Ask } from './ask.ts'
 
@@ -54,11 +56,15 @@ export async function listRows(
   const { rows, revision, totals, isLast } = await ask({ kind: 'rows', key, span, limit })
   if (revision === 0) throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
   return {
-    rows: rows.map(decodedRow),
+    rows: rows.map(lazyRow),
     ...totals,
     revision,
     ...(isLast ? {} : { next: rows.at(-1)?.key as string })
   }
+}
+
+function lazyRow({ value, ...others }: ExportedRow<EncodedValue>): ExportedRow {
+  return withLazyValue(value, 'the row', others)
 }
 
 // ── export ──
@@ -138,7 +144,7 @@ export function entriesOf(
   part: number,
   now: Millis
 ): ExportedObject[] {
-  const rows = page.rows.map(decodedRow)
+  const rows = page.rows.map(lazyRow)
   const object = page.isLast ? page.record && exported(key, page.record, now) : undefined
   if (page.isLast && part === 0)
     return object ? [{ ...object, ordered: true, ...(rows.length > 0 && { rows }) }] : []
@@ -194,9 +200,10 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
     throw invalidRequest('"rows" has to be a list of {"key": …, "value": …}')
   const encoded = (rows as readonly ExportedRow[]).map((row) => {
     const key = checkKey(row.key, 'the key of a row')
-    const encode = (value: Value) => encodeValue(value, `the row ${JSON.stringify(key)}`, ROW_BYTES)
-    if (row.connection === undefined) return { key, value: encode(row.value) }
-    return { key, value: encode(abandoned(row)), connection: row.connection }
+    const { connection } = row
+    const what = `the row ${JSON.stringify(key)}`
+    if (connection === undefined) return { key, value: encodeValueOf(row, what, ROW_BYTES) }
+    return { key, value: encodeValue(abandoned(row), what, ROW_BYTES), connection }
   })
   const bytes = encoded.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0)
   if (rows.length <= PAGE_ROWS && bytes <= PART_BYTES) return encoded

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises'
 import type { ClassParts, StoredVersion } from '@halley/classes'
 import { steadyMs, wallMs } from '@halley/clock'
 import type { ExportedVersion, ExportPage } from '@halley/local-client'
-import { encodeValue, fromLegacyCode, PLAIN_VALUE_BYTES, sha256 } from '@halley/model'
+import { encodeValueOf, fromLegacyCode, sha256 } from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
 import { listKeys } from '../api/keys.ts'
 import { readNote, writeNote } from '../driver/disk/notes.ts'
@@ -66,8 +66,9 @@ export function classPartsOf(
   } satisfies Partial<ClassParts>
 }
 
-function storedVersion({ value, code: source, handlers = [] }: ExportedVersion): StoredVersion {
-  const state = encodeValue(value, 'the state', PLAIN_VALUE_BYTES)
+function storedVersion(version: ExportedVersion): StoredVersion {
+  const { code: source, handlers = [] } = version
+  const state = encodeValueOf(version, 'the state')
   return source === undefined
     ? { state }
     : { state, code: fromLegacyCode({ source, hash: sha256(source), handlers }) }

@@ -166,8 +166,8 @@ function isHandWritten({ owner }: ExportedVersion): boolean {
 }
 
 /** `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run. */
-function isPlaceholder({ value, code, expiresAt }: ExportedVersion): boolean {
-  return value === null && code === undefined && expiresAt !== undefined
+function isPlaceholder(version: ExportedVersion): boolean {
+  return version.code === undefined && version.expiresAt !== undefined && version.value === null
 }
 
 /** @throws HalleyError unless the version is an instance that can work, a seed of one, or another object from an export */
