@@ -74,6 +74,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   // It loads a library of elliptic curves, which most users of the model do not need.
   ['@halley/model/small-order', 'packages/dht/model/src/old-data/small-order.ts'],
   ['@halley/model/spelling', 'packages/dht/model/src/spelling.ts'],
+  // Browsers load the rest of the package.
+  ['@halley/clock/files', 'packages/dht/clock/src/files.ts'],
   // A node loads it when it first joins a topic.
   ['@halley/network/channels', 'packages/dht/network/src/libp2p/channels.ts'],
   ['@halley/network/ip', 'packages/dht/network/src/ip.ts'],

@@ -1,8 +1,10 @@
 // The identity of a node: an Ed25519 key pair. Its public key is the node's peer id. The private key is stored in a file, in libp2p's
 // protobuf encoding.
+
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto'
-import { link, mkdir, readFile, rm, unlink, writeFile } from 'node:fs/promises'
+import { link, mkdir, rm, unlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { readWhole } from '@halley/clock/files'
 import type { ErrorDetails } from '@halley/model'
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
@@ -52,7 +54,7 @@ export async function loadOrCreateIdentity(path: string, initial?: Identity): Pr
 /** Undefined if there is no such file. */
 async function readIdentity(path: string): Promise<Identity | undefined> {
   try {
-    return identityFromBytes(await readFile(path))
+    return identityFromBytes(await readWhole(path))
   } catch (error) {
     if (error instanceof NetworkError) throw invalid(`${path}: ${error.message}`, { path }, error)
     if (codeOf(error) === 'ENOENT') return undefined

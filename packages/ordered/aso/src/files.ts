@@ -1,11 +1,11 @@
 // Reads the source files of objects, and tells JavaScript from TypeScript.
-import { readFile } from 'node:fs/promises'
+import { readWhole } from '@halley/clock/files'
 import { decodeText, decodeUtf8, NOT_UTF8 } from '@halley/model'
 import { SourceError } from './errors.ts'
 
 /** @throws SourceError */
 export async function readSource(path: string): Promise<string> {
-  const bytes = await readFile(path).catch((error: Error) => {
+  const bytes = await readWhole(path).catch((error: Error) => {
     throw new SourceError('FILE_UNREADABLE', `cannot read ${path}: ${error.message}`, undefined, error)
   })
   // An installed package may have a NUL in a string.

@@ -2,10 +2,12 @@
 //
 // They are the files directly in the project's folder whose default export is a class or an async function. A package.json can name other
 // folders and files instead: {"halley": {"deploy": ["src/server"]}}.
+
 import { existsSync, statSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type CliError, invalidInput, readText } from '@halley/cli-kit'
+import { CliError, invalidInput, readText } from '@halley/cli-kit'
+import { FileTooLarge, readWhole } from '@halley/clock/files'
 import { decodeText, isPlainObject, NOT_UTF8 } from '@halley/model'
 
 export interface Project {
@@ -104,8 +106,9 @@ function settingsIn(text: string, invalid: (why: string) => CliError): Record<st
 /** A file's text, or undefined if there is no such file. @throws CliError FILE_INVALID */
 export async function textOf(file: string): Promise<string | undefined> {
   try {
-    return checkedText(await readFile(file), file)
+    return checkedText(await readWhole(file), file)
   } catch (error) {
+    if (error instanceof FileTooLarge) throw new CliError('FILE_INVALID', error.message, { file })
     // An editor may be replacing the file. The next scan then finds it.
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'EISDIR') return undefined

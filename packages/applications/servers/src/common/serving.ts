@@ -1,10 +1,12 @@
 // Defines what an application of `halley serve` is, and runs its HTTP server.
+
 import { once } from 'node:events'
-import { readFileSync, unwatchFile, watchFile } from 'node:fs'
+import { unwatchFile, watchFile } from 'node:fs'
 import { createServer, IncomingMessage, type Server } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import type { ParseArgsConfig, parseArgs } from 'node:util'
+import { readWholeSync } from '@halley/clock/files'
 import { hasDescriptorsFor } from '@halley/network/machine'
 import type { CreateNodeOptions, HalleyNode } from 'halley-dht'
 import { Access } from './access.ts'
@@ -108,10 +110,10 @@ export async function listen(
   }
   try {
     const access = new Access()
-    if (users !== undefined) follow([users], () => access.load(readFileSync(users)))
+    if (users !== undefined) follow([users], () => access.load(readWholeSync(users)))
     if (tls !== undefined)
       follow([tls.cert, tls.key], () =>
-        secure?.setSecureContext({ cert: readFileSync(tls.cert), key: readFileSync(tls.key) })
+        secure?.setSecureContext({ cert: readWholeSync(tls.cert), key: readWholeSync(tls.key) })
       )
     const attached = application.attach(node, server, stopping.signal, { ...given, access } as Given<Options>)
     await Promise.all([once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'), attached])

@@ -2,7 +2,9 @@
 //
 // Contents are compared instead of modification times, because a mounted secret can change without a newer time. If the new contents are
 // invalid, the last valid ones stay in use. The problem is logged once, and remains a warning until it is fixed.
-import { readFile, stat } from 'node:fs/promises'
+
+import { stat } from 'node:fs/promises'
+import { readWhole } from '@halley/clock/files'
 import { decodeText, type Mutable, NOT_UTF8 } from '@halley/model'
 import { GatewayError } from '../errors/errors.ts'
 
@@ -83,7 +85,7 @@ async function createReader(code: Code, file: string): Promise<() => Promise<str
 async function readText(code: Code, file: string): Promise<string> {
   let reason = `it ${NOT_UTF8}`
   try {
-    const text = decodeText(await readFile(file))
+    const text = decodeText(await readWhole(file))
     if (text !== undefined) return text
   } catch (error) {
     // `ENOENT: no such file or directory, open 'tokens'`

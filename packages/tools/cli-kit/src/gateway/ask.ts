@@ -1,12 +1,14 @@
 // The command line's HTTP client: sends one request to a node's gateway, and returns the answer or throws its error.
 //
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
+
 import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from 'node:http'
 import type { SecureContext } from 'node:tls'
+import { readAtMost } from '@halley/clock/files'
 import { isPlainObject, toJson, type Value } from '@halley/model'
 import { CliError, hasCode, unless } from '../errors.ts'
-import { readAtMost, readText, readToken } from '../input/files.ts'
+import { readText, readToken } from '../input/files.ts'
 import { type OwnerOptions, proofOf } from './owner.ts'
 
 /** A node, and the token for it. */

@@ -1,12 +1,11 @@
 // Reads the files that are given as arguments: text, and the code of objects.
+
 import { extname } from 'node:path'
 import { readObject, SourceError } from '@halley/aso'
+import { FILE_BYTES, readAtMost } from '@halley/clock/files'
 import { decodeText, NOT_UTF8 } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { bytesOf, invalidInput, isStream } from './streams.ts'
-
-/** Larger files are refused. The limits of code and values are far below this. */
-const FILE_BYTES = 16 * 1024 * 1024
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
 export async function readText(file: string, maxBytes = FILE_BYTES): Promise<string> {
@@ -63,16 +62,4 @@ async function readBytes(file: string, maxBytes: number): Promise<Uint8Array> {
   const tooLarge = () => invalidInput(file, `is too large; at most ${maxBytes} bytes are allowed`)
   const read = () => readAtMost(bytesOf(file), maxBytes, tooLarge)
   return (await isStream(file)) ? piped.getOrInsertComputed(file, read) : read()
-}
-
-/** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */
-export async function readAtMost(source: AsyncIterable<Buffer>, maxBytes: number, tooLarge: () => Error) {
-  const parts: Buffer[] = []
-  let size = 0
-  for await (const part of source) {
-    size += part.length
-    if (size > maxBytes) throw tooLarge()
-    parts.push(part)
-  }
-  return Buffer.concat(parts)
 }

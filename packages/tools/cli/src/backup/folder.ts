@@ -11,9 +11,11 @@
 // A new backup is written to `halley-backup.part/draft`. It takes effect when the file `halley-backup.part/plan.json` appears. `finishSwap` then
 // moves the copies, and may be repeated. Until it has ended, `readBackup` follows the plan,
 // and the file INCOMPLETE marks the folder.
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+
+import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { CliError } from '@halley/cli-kit'
+import { readWholeSync } from '@halley/clock/files'
 
 export interface Notes {
   readonly cut?: string | undefined
@@ -230,7 +232,7 @@ function namesIn(folder: string): string[] {
 }
 
 function readText(file: string): string | undefined {
-  return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined
+  return existsSync(file) ? readWholeSync(file).toString().trim() : undefined
 }
 
 /** Replaces the file in one step, or removes it if there is no text. */

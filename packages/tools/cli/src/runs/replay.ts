@@ -1,4 +1,5 @@
 // halley run replay: runs a workflow's code on this machine against the journal of a run, and says where the two differ.
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Step } from '@halley/aso/run'
 import {
@@ -11,7 +12,16 @@ import {
   readText,
   type Terminal
 } from '@halley/cli-kit'
-import { fromJson, isWorkflow, ModelError, parseJsonText, toJson, type Value } from '@halley/model'
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
+import {
+  fromJson,
+  isWorkflow,
+  ModelError,
+  parsedBytesOf,
+  parseJsonText,
+  toJson,
+  type Value
+} from '@halley/model'
 import { codeFilesOf, methodFailure, withSandbox } from '@halley/project'
 import { type Replayed, replayJournal } from '@halley/testing/trial'
 import type { JournalEntry } from 'halley'
@@ -82,9 +92,11 @@ async function fileOf(name: string): Promise<string> {
 
 async function readSaved(file: string, name: string, id: string): Promise<SavedRun> {
   const invalid = (why: string) => new CliError('FILE_INVALID', `${file} ${why}`, { file })
+  const text = await readText(file, JOURNAL_FILE_BYTES)
+  if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw invalid(NEEDS_HEAP)
   let saved: Partial<SavedRun>
   try {
-    saved = { ...(fromJson(parseJsonText(await readText(file, JOURNAL_FILE_BYTES), 'it')) as object) }
+    saved = { ...(fromJson(parseJsonText(text, 'it')) as object) }
   } catch (error) {
     throw error instanceof ModelError ? invalid(`is no journal: ${error.message}`) : error
   }

@@ -21,7 +21,15 @@ import {
   withShortLines
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { checkImportText, isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
+import {
+  checkImportText,
+  isPlainObject,
+  ModelError,
+  parsedBytesOf,
+  parseJsonText,
+  parseKey
+} from '@halley/model'
 import type { Remark, SendToStore } from './sends.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.ts'
 
@@ -116,6 +124,9 @@ function parseLine(text: string): Record<string, unknown> {
       "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
     )
   checkImportText(text)
+  // The line before it is still in memory.
+  if (2 * parsedBytesOf(text) > CONTENT_HEAP_BYTES)
+    throw new ModelError('VALUE_TOO_LARGE', `it ${NEEDS_HEAP}`)
   const line = parseJsonText(text, 'it')
   if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
   if ('key' in line) parseKey(line.key)

@@ -18,11 +18,14 @@ import {
   type Terminal,
   unless
 } from '@halley/cli-kit'
+import { parsedBytesOf } from '@halley/model'
 import { Batches, type Imported } from './batches.ts'
 import { type Remark, type Resumption, SendsImport, type SendToStore } from './sends.ts'
 
 /** Objects that are stored at the same time. Their writes share disk syncs. */
 const CONCURRENCY = 128
+/** No further object is read while those in flight take this much heap. */
+const IN_FLIGHT_BYTES = 16 * 1024 * 1024
 
 export interface ObjectToStore {
   readonly key: string
@@ -139,6 +142,7 @@ class Upload {
   readonly #inFlight = new Map<string, Promise<void>>()
   /** For each object that is in flight or has failed, in the order of the input: the key before it, after which an import would resume. */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
+  #bytes = 0
   #onRoom = (): void => {}
   #last: string | undefined
   #failure: { readonly error: unknown } | undefined
@@ -162,11 +166,12 @@ class Upload {
       for await (const object of objects) {
         // Of two lines with one key the later one wins, and the parts of an object's rows keep their order.
         await inFlight.get(object.key)
-        if (inFlight.size === CONCURRENCY) await new Promise<void>((resolve) => (this.#onRoom = resolve))
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
         if (!isRowsPart(object.object)) this.#last = object.key
         inFlight.set(object.key, this.#storeOne(object))
+        while (inFlight.size === CONCURRENCY || this.#bytes > IN_FLIGHT_BYTES)
+          await new Promise<void>((resolve) => (this.#onRoom = resolve))
       }
     } finally {
       await Promise.all(inFlight.values())
@@ -175,6 +180,8 @@ class Upload {
   }
 
   async #storeOne(object: ObjectToStore): Promise<void> {
+    const bytes = parsedBytesOf(JSON.stringify(object.object))
+    this.#bytes += bytes
     try {
       const outcome = await this.#send(object.object)
       if (!isRowsPart(object.object)) this.done[outcome]++
@@ -185,6 +192,7 @@ class Upload {
       this.#failure ??= { error: withLocation(error, object) }
     }
     this.#inFlight.delete(object.key)
+    this.#bytes -= bytes
     this.#onRoom()
   }
 

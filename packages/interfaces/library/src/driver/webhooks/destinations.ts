@@ -1,7 +1,7 @@
 // The operator's destinations of webhooks (docs/build/outbox.md), and their checks. No error repeats a URL, a header or a secret, because any of
 // them may hold a credential.
 
-import { readFileSync } from 'node:fs'
+import { FileTooLarge, readWholeSync } from '@halley/clock/files'
 import type { NodeOptions } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
 import {
@@ -228,8 +228,9 @@ function readCredential(credential: unknown, what: string): string {
 function read(file: string): string {
   let text: string | undefined
   try {
-    text = decodeText(readFileSync(file))
+    text = decodeText(readWholeSync(file))
   } catch (error) {
+    if (error instanceof FileTooLarge) throw invalid(error.message)
     throw invalid(`${file} cannot be read (${(error as NodeJS.ErrnoException).code})`)
   }
   if (text === undefined) throw invalid(`${file} ${NOT_UTF8}`)

@@ -1,0 +1,62 @@
+// @halley/clock/files: reads a file whole, up to a limit. A name may lead to a log, a device or an
+// endless pipe by mistake. It is an entry of its own, because browsers load the rest of the package.
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { getHeapStatistics } from 'node:v8'
+
+/** The usual limit. Those of code and values are far below it. */
+export const FILE_BYTES = 16 * 1024 * 1024
+
+export class FileTooLarge extends RangeError {
+  readonly code = 'EFBIG'
+
+  constructor(path: string, maxBytes: number) {
+    super(`${path} is too large; at most ${maxBytes} bytes are allowed`)
+  }
+}
+
+/** @throws FileTooLarge, or an error of the file system */
+export async function readWhole(path: string, maxBytes = FILE_BYTES): Promise<Buffer> {
+  const tooLarge = () => new FileTooLarge(path, maxBytes)
+  if ((await stat(path)).size > maxBytes) throw tooLarge()
+  return readAtMost(createReadStream(path), maxBytes, tooLarge)
+}
+
+/** @throws FileTooLarge, or an error of the file system */
+export function readWholeSync(path: string, maxBytes = FILE_BYTES): Buffer {
+  const file = openSync(path, 'r')
+  try {
+    const { size } = fstatSync(file)
+    if (size > maxBytes) throw new FileTooLarge(path, maxBytes)
+    // A pipe or a device has no size, and a file may grow.
+    let bytes = Buffer.alloc(size + 1)
+    for (let length = 0; length <= maxBytes;) {
+      if (length === bytes.length) bytes = Buffer.concat([bytes], Math.min(2 * length, maxBytes + 1))
+      const read = readSync(file, bytes, length, bytes.length - length, null)
+      if (read === 0) return bytes.subarray(0, length)
+      length += read
+    }
+    throw new FileTooLarge(path, maxBytes)
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */
+export async function readAtMost(source: AsyncIterable<Buffer>, maxBytes: number, tooLarge: () => Error) {
+  const parts: Buffer[] = []
+  let size = 0
+  for await (const part of source) {
+    size += part.length
+    if (size > maxBytes) throw tooLarge()
+    parts.push(part)
+  }
+  return Buffer.concat(parts)
+}
+
+/** What the parsed content of one file may take: a third of the heap, whose limit includes the young generation. */
+export const CONTENT_HEAP_BYTES = Math.floor(getHeapStatistics().heap_size_limit / 3)
+
+/** Follows the name of a file that needs more. */
+export const NEEDS_HEAP =
+  'does not fit into memory; give Node.js a larger heap, with NODE_OPTIONS=--max-old-space-size=MEGABYTES'
