@@ -1,8 +1,8 @@
 // `halley-dht/lab`: the interface for protocols (protocols/api.ts), and what a program needs to run experiments and read their results.
 
-import { createReadStream, existsSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { basename, extname, resolve } from 'node:path'
-import { buffer } from 'node:stream/consumers'
+import { FileTooLarge, readWhole } from '@halley/clock/files'
 import { decodeText, NOT_UTF8 } from '@halley/model'
 import { unknownName } from '@halley/model/spelling'
 import { stringify } from 'yaml'
@@ -140,10 +140,10 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
     : ((await listExperiments()).find((one) => one.name === name)?.file ?? name)
   // A character has at most three bytes, and a byte order mark may precede them.
   const maxBytes = 3 * (MAX_CHARACTERS + 1)
-  const bytes = await buffer(createReadStream(file, { end: maxBytes })).catch((error: Error) => {
+  const bytes = await readWhole(file, maxBytes).catch((error: Error) => {
+    if (error instanceof FileTooLarge) throw new ExperimentError(file, [{ line: 0, text: TOO_LONG }])
     throw new LabError('DATA_UNREADABLE', `cannot read ${file}: ${error.message}`, { file }, error)
   })
-  if (bytes.length > maxBytes) throw new ExperimentError(file, [{ line: 0, text: TOO_LONG }])
   const text = decodeText(bytes)
   if (text === undefined) throw new ExperimentError(file, [{ line: 0, text: `the file ${NOT_UTF8}` }])
   return { file, text }

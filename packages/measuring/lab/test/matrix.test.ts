@@ -72,6 +72,9 @@ test('a file that can be read in two ways, or in none, is refused with the cause
     [`x,y,z\n${PAIRS}`, /:1: 'x y z' is no pair and no header; .* from,to,rtt/],
     [',40,90\n40,,70\n90,70,\n', /:1: this row may hold names or round trips/],
     [`${'1,'.repeat(10_001)}1\n"`, /:1: the row has 10002 cells; allowed are 10000 hosts/],
+    [`${'1,'.repeat(10_000)}1\n`, /:1: the row has 10001 cells/],
+    // The open quote would give another error if all rows were read first.
+    [`${'1,2,3,4\n'.repeat(10_002)}"`, /:10002: there are too many hosts/],
     // The NUL would give another error if the whole file were decoded first.
     [`${'1,'.repeat(10_001)}1${'\n'.repeat(300)}\0`, /:1: the row has 10002 cells/],
     ['from,to,rtt min,rtt max\na,b,1,2\n', /name the round trips rtt/],
@@ -80,9 +83,21 @@ test('a file that can be read in two ways, or in none, is refused with the cause
     [`Round trips (ms)\n# in seconds\n${MATRIX}`, /:2: a title names the unit 'seconds'.* rtt \(s\)/],
     ['0,0\n0,0\n', /has no round trips/],
     ['PK\x03\x04\0\0', /trips is not UTF-8; save it as UTF-8/],
-    [Array.from({ length: 5_001 }, (_, at) => `a${at},b${at},1\n`).join(''), /:5001: .* allowed are 10000/]
+    [
+      Array.from({ length: 5_001 }, (_, at) => `a${at},b${at},1\n`)
+        .join('')
+        .concat('"'),
+      /:5001: .* allowed are 10000/
+    ]
   ] as const
   for (const [content, message] of refused) assert.throws(() => read(content), message)
+})
+
+test('a matrix that is read in many pieces has all its round trips', (t) => {
+  const hosts = Array.from({ length: 250 }, (_, at) => at)
+  const rows = hosts.map((from) => hosts.map((to) => (from === to ? 0 : 1 + from * to)))
+  const rtt = reader(t)(rows.join('\r\n'))
+  assert(rows.flat().every((ms, at) => ms === 0 || ms === rtt[at]))
 })
 
 test('any matrix is the same with any separator, names and quotes', async (t) => {

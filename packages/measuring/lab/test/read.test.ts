@@ -325,3 +325,30 @@ it('refuses a file that is too long without reading all of it', async (t) => {
   // Its NULs would give another error if it were decoded.
   await assert.rejects(runExperiment(file), /the file is longer than 1 MB/)
 })
+
+describe('a large experiment', () => {
+  const lines = (count: number, line: (at: number) => string) =>
+    Array.from({ length: count }, (_, at) => line(at)).join('\n')
+  const variants = (count: number, fields = '') =>
+    `variants:\n${lines(count, (at) => `  v${at}: ${fields}`)}\n`
+
+  it('is refused before its YAML is parsed', () => {
+    assert.match(faults(`seeds: [${'1,'.repeat(60_000)}`), /more than 150000 tokens/)
+  })
+
+  it('is refused if its aliases stand for too much', () => {
+    assert.match(faults(`a: &a [${'1,'.repeat(1_000)}]\n${variants(200, '*a')}`), /more than 150000 tokens/)
+    assert.equal(read('nodes: &a 20\nvariants: { a: &a { nodes: 30 }, b: *a }').runs[1]?.settings.nodes, 30)
+  })
+
+  it('is refused before the phases of its variants are built', () => {
+    const phases = `phases:\n${lines(200, () => '  - duration: 1 min')}`
+    assert.match(faults(variants(200) + phases), /202: the variants have 40000 phases together/)
+  })
+
+  it('does not repeat its variants for each expectation', () => {
+    const [one, other] = read(`${variants(60)}expect: [success above 1 %, success above 2 %]`).expect
+    assert.equal(one?.variants, other?.variants)
+    assert.match(faults(`${variants(60)}expect: [{ success: above 1 %, variant: x }]`), /v49 or 10 more$/)
+  })
+})

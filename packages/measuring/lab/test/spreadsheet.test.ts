@@ -4,11 +4,27 @@ import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { it } from 'node:test'
 import * as fc from 'fast-check'
-import { findHeader, readRows, SEPARATORS, type Start, streamRows } from '../src/spreadsheet/table.ts'
+import {
+  findHeader,
+  type Row,
+  readRows,
+  SEPARATORS,
+  type Start,
+  streamRows
+} from '../src/spreadsheet/table.ts'
 import { CellError, dateColumn, hasShortYear, numberColumn } from '../src/spreadsheet/values.ts'
 
 const headerOf = (text: string) => findHeader(text, (cells) => cells.includes('id')) as Start
-const rowsOf = (text: string) => readRows(text, headerOf(text), () => false)
+function rowsOf(text: string): Row[] {
+  const rows: Row[] = []
+  readRows(
+    text,
+    headerOf(text),
+    () => false,
+    (row) => rows.push(row)
+  )
+  return rows
+}
 
 it('reads back any table below any titles, whole or in any chunks, and knows the line of each row', async () => {
   const cell = fc.string({ unit: fc.constantFrom(...'a1é ,;|\t"\n#'), maxLength: 5 })

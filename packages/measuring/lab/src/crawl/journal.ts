@@ -15,6 +15,8 @@ import { isPlainObject } from '@halley/model'
 import { LabError } from '../errors.ts'
 
 const NEWLINE = 10
+/** A visit names a few thousand neighbours at most. */
+const LINE_BYTES = 16 * 1024 * 1024
 export const LOCK = '.lock'
 
 export class Journal<Line extends object> {
@@ -50,17 +52,27 @@ export class Journal<Line extends object> {
 
   /** Reads the lines of earlier runs. A last line without its end was torn by a crash, and is removed. */
   async replay(add: (line: Line) => void): Promise<void> {
-    let rest = Buffer.alloc(0)
+    // The unfinished line. Beyond the limit it is only measured, because it is damage.
+    let parts: Buffer[] = []
+    let length = 0
+    const extend = (part: Buffer): void => {
+      length += part.length
+      if (length <= LINE_BYTES) parts.push(part)
+    }
     for await (const chunk of createReadStream(this.#path)) {
-      rest = Buffer.concat([rest, chunk])
-      for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {
-        const line = parsed(rest.toString('utf8', 0, end))
-        rest = rest.subarray(end + 1)
+      let from = 0
+      for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, from)) {
+        extend(chunk.subarray(from, end))
+        const line = length > LINE_BYTES ? undefined : parsed(Buffer.concat(parts).toString())
         if (line === undefined) this.damaged++
         else add(line as Line)
+        parts = []
+        length = 0
+        from = end + 1
       }
+      extend(chunk.subarray(from))
     }
-    if (rest.length > 0) ftruncateSync(this.#file, fstatSync(this.#file).size - rest.length)
+    if (length > 0) ftruncateSync(this.#file, fstatSync(this.#file).size - length)
   }
 
   /** The line then survives a kill. @throws LabError FILE_UNWRITABLE */

@@ -1,8 +1,10 @@
 // Runs a single crawl (crawl.ts) and writes it as a result folder. The folder has the same format as an experiment's, so the same reports
 // and tools work on it. It also has the visits and the graph.
-import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+
+import { cpSync, existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
+import { readWholeSync } from '@halley/clock/files'
 import { LabError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
 import { type RunOptions, runExperiment } from '../results/folder.ts'
@@ -148,7 +150,7 @@ function textOf(settings: About): string {
 function settingsIn(folder: string): About {
   const file = join(folder, SETTINGS)
   try {
-    return JSON.parse(readFileSync(file, 'utf8').slice(HEADING.length))
+    return JSON.parse(readWholeSync(file).toString().slice(HEADING.length))
   } catch (error) {
     throw new LabError('RESULTS_INVALID', `${file} is not that of a crawl`, { folder }, error)
   }

@@ -1,6 +1,19 @@
 // Parses the YAML of an experiment file, and collects its faults: the mistakes in the file. Nothing here throws. A method that meets a fault records it
 // with its line, and returns undefined, so that one reading reports all faults.
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, type YAMLMap } from 'yaml'
+import {
+  isAlias,
+  isCollection,
+  isMap,
+  isNode,
+  isPair,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type Node,
+  parseDocument,
+  type YAMLMap
+} from 'yaml'
 import { joinWithOr } from './quantities.ts'
 
 /** One error in the file. */
@@ -23,6 +36,10 @@ export interface Entry {
 export const MAX_CHARACTERS = 1_000_000
 export const TOO_LONG = 'the file is longer than 1 MB'
 
+/** The parser takes up to a kilobyte for each. A value with its signs and blanks has about four. */
+const MAX_TOKENS = 150_000
+const TOO_MANY = `the file has more than ${MAX_TOKENS} tokens of YAML; split the experiment`
+
 /** Aliases for the symbols that papers use. */
 const SYMBOLS: Readonly<Record<string, string>> = { α: 'alpha', N: 'n', R: 'r', W: 'w' }
 
@@ -30,8 +47,8 @@ export class ExperimentDocument {
   readonly faults: Fault[] = []
   readonly #reported = new Set<string>()
   readonly #lines = new LineCounter()
-  /** For resolving YAML's aliases. */
-  #parsed: ReturnType<typeof parseDocument> | undefined
+  /** What each alias stands for. */
+  readonly #targets = new Map<unknown, Node | undefined>()
 
   /** Returns the entries at the top level. @param sections the names that the error suggests if the file is not a mapping */
   parse(text: string, sections: readonly string[]): Entry[] | undefined {
@@ -39,9 +56,14 @@ export class ExperimentDocument {
     if (/[\0\uFFFD]/.test(text)) return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
     const tab = text.split('\n').findIndex((line) => /^ *\t[ \t]*[^\s#]/.test(line))
     if (tab >= 0) return this.addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
-    this.#parsed = parseDocument(text, { lineCounter: this.#lines, uniqueKeys: false, prettyErrors: false })
-    const [error] = this.#parsed.errors
-    if (error === undefined) return this.entries(this.#parsed.contents, 'the file', sections)
+    if (Iterator.from(new Lexer().lex(text)).drop(MAX_TOKENS).next().done !== true)
+      return this.addFault(0, TOO_MANY)
+    const parsed = parseDocument(text, { lineCounter: this.#lines, uniqueKeys: false, prettyErrors: false })
+    const [error] = parsed.errors
+    if (error === undefined) {
+      if (this.#findTargets(parsed.contents, new Map()) > MAX_TOKENS) return this.addFault(0, TOO_MANY)
+      return this.entries(parsed.contents, 'the file', sections)
+    }
     const hint = /indent|nested/i.test(error.message) ? ' (are the lines of a group indented alike?)' : ''
     return this.addFault(this.#lines.linePos(error.pos[0]).line, `this is not YAML: ${error.message}${hint}`)
   }
@@ -118,9 +140,27 @@ export class ExperimentDocument {
     return text
   }
 
+  /**
+   * Resolves all aliases in one pass, whereas the parser's `resolve` reads the whole file for each.
+   * @returns how many nodes there are, with an alias counted as what it stands for
+   */
+  #findTargets(node: unknown, anchors: Map<string, { node: Node; size: number }>): number {
+    if (isPair(node)) return this.#findTargets(node.key, anchors) + this.#findTargets(node.value, anchors)
+    if (isAlias(node)) {
+      const target = anchors.get(node.source)
+      this.#targets.set(node, target?.node)
+      return target?.size ?? 1
+    }
+    if (!isNode(node)) return 0
+    const own = { node, size: 1 }
+    if (node.anchor !== undefined) anchors.set(node.anchor, own)
+    if (isCollection(node)) for (const item of node.items) own.size += this.#findTargets(item, anchors)
+    return own.size
+  }
+
   /** Follows an alias. An empty value is null. */
   #resolved(node: unknown): Node | null {
-    const found = isAlias(node) && this.#parsed !== undefined ? node.resolve(this.#parsed) : (node as Node)
+    const found = isAlias(node) ? this.#targets.get(node) : (node as Node)
     return !found || (isScalar(found) && found.value === null) ? null : found
   }
 }

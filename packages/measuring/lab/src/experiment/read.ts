@@ -13,7 +13,7 @@ import { OwnProtocols } from './own.ts'
 import { isColumn, isNamedPlot, type Labels, type Plot, readLabels, readPlots } from './plots.ts'
 import { Resolver } from './resolve.ts'
 import type { Settings } from './settings.ts'
-import { readPhases, readSeeds, readVariants, type Scope } from './variants.ts'
+import { MAX_PHASES, readPhases, readSeeds, readVariants, type Scope } from './variants.ts'
 
 export interface Experiment {
   readonly title: string
@@ -99,6 +99,12 @@ export function readExperiment(
   const repeats = { count: seeds.length, line: section('seeds')?.line ?? 0 }
   const variants = readVariants(reader, section('variants'), section('sweep'), base, repeats)
   if (variants === undefined) throw failure()
+  const allPhases = variants.length * phases.length
+  if (allPhases > MAX_PHASES) {
+    const text = `the variants have ${allPhases} phases together; allowed are ${MAX_PHASES}`
+    document.addFault(section('phases')?.line ?? 0, text)
+    throw failure()
+  }
 
   // Resolving loads the users' protocols, which may declare metrics of their own.
   const protocols = new OwnProtocols()

@@ -7,6 +7,8 @@ import type { Layer, LayerReader, LayerValue } from './layers.ts'
 import { joinWithOr } from './quantities.ts'
 
 export const MAX_RUNS = 10_000
+/** Of all variants together. Each has settings of its own. */
+export const MAX_PHASES = 30_000
 
 export interface Variant {
   readonly name: string
@@ -126,14 +128,29 @@ export function selectVariants(
   words: string | undefined,
   line: number,
   hint = ''
-): string[] {
-  const names = variants.map(({ name }) => name)
-  const found = names.filter(
-    (name) => words?.split(/\s+/).every((word) => name.split(' ').includes(word)) ?? true
-  )
-  if (found.length === 0)
-    document.addFault(line, `there is no variant '${words}'; there are ${joinWithOr(names)}${hint}`)
+): readonly string[] {
+  const { names, byWord } = indexes.getOrInsertComputed(variants, indexOf)
+  const [first = names, ...others] = words?.split(/\s+/).map((word) => byWord.get(word) ?? []) ?? []
+  const sets = others.map((list) => new Set(list))
+  const found = sets.length === 0 ? first : first.filter((name) => sets.every((set) => set.has(name)))
+  if (found.length > 0) return found
+  const shown = names.length > LISTED ? [...names.slice(0, LISTED), `${names.length - LISTED} more`] : names
+  document.addFault(line, `there is no variant '${words}'; there are ${joinWithOr(shown)}${hint}`)
   return found
+}
+
+/** The variants that an error message names. */
+const LISTED = 50
+
+/** Thousands of expectations and labels may each select from thousands of variants. */
+const indexes = new WeakMap<readonly Variant[], ReturnType<typeof indexOf>>()
+
+function indexOf(variants: readonly Variant[]) {
+  const names = variants.map(({ name }) => name)
+  const byWord = new Map<string, string[]>()
+  for (const name of names)
+    for (const word of new Set(name.split(' '))) byWord.getOrInsert(word, []).push(name)
+  return { names, byWord }
 }
 
 /** `5` for the seeds 1 to 5, `3..7`, or a list. */

@@ -1,5 +1,5 @@
 // Reads an experiment's program, the code of its objects, as `halley put --code` does. The compiler is loaded only if there is one.
-import { readFile } from 'node:fs/promises'
+import { readWhole } from '@halley/clock/files'
 import type { Value } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 
@@ -10,7 +10,7 @@ export async function readProgram(path: string, onImport = () => {}): Promise<st
 
 /** The copy for a result folder: the file itself, or its bundle if it imports other files. */
 export async function portableProgram(path: string): Promise<Uint8Array> {
-  const file = await readFile(path)
+  const file = await readWhole(path)
   let hasImports = false
   const code = await readProgram(path, () => {
     hasImports = true

@@ -1,9 +1,10 @@
 // What the lab's data files (trace.ts, matrix.ts) add to the reader of tables (../spreadsheet): they may lack
 // a header, have comments and be separated by spaces, and their numbers are times with a unit.
-import { readFileSync } from 'node:fs'
+import { readWholeSync } from '@halley/clock/files'
 import { decodeText, NOT_UTF8 } from '@halley/model'
 import { readTime } from '../experiment/quantities.ts'
 import { plainNumber } from '../spreadsheet/numbers.ts'
+import { PackedRows } from '../spreadsheet/packed-rows.ts'
 import {
   cellsOf,
   findHeader,
@@ -40,6 +41,8 @@ export interface Shape {
   isRow(cells: Cells): boolean
   /** What to write, if no line is either. */
   readonly advice: string
+  /** Checks the limits of a table that begins so. The result checks each row as it is read. Both throw TableError. */
+  limit(start: Start): (row: Row) => void
 }
 
 export interface DataTable {
@@ -47,13 +50,15 @@ export interface DataTable {
   readonly start: Start
   /** The lines above it. */
   readonly titles: readonly string[]
-  readonly rows: readonly Row[]
+  readonly rows: PackedRows
 }
 
 /** A run warns if a file lacks more than this share of its data. */
 export const MAX_MISSING = 0.1
-/** A matrix of this many hosts takes 400 MB. */
-export const MAX_HOSTS = 10_000
+/** A little less than the longest string of V8. */
+export const DATA_BYTES = 500 * 1024 * 1024
+/** The bytes that are normalized at a time, because that copies them onto the heap. */
+const PIECE_BYTES = 100_000
 
 /** Cells with which people and programs say that there is no value. */
 export const MISSING = /^(?:|-|-1(?:[.,]0*)?|na[nt]|n\/?a|null|none|inf(?:inity)?)$/i
@@ -68,38 +73,46 @@ const UNIT_IN_TITLE = /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?
 
 /** Finds the table in a file, and gives it to `read`. @throws RangeError, which names the file */
 export function readDataFile<T>(path: string, shape: Shape, log: DataLog, read: (table: DataTable) => T): T {
-  const bytes = readFileSync(path)
+  const bytes = readWholeSync(path, DATA_BYTES)
   try {
-    // The text of a matrix with too many hosts may not fit into the heap, so its head is checked first.
-    const start = findStart(textOf(firstLines(bytes), path), shape)
-    if (start.cells.length > MAX_HOSTS + 1)
-      throw new TableError(
-        start.line,
-        `the row has ${start.cells.length} cells; allowed are ${MAX_HOSTS} hosts`
-      )
-    const text = textOf(bytes, path)
-    const all = readRows(text, start, isComment)
-    for (const row of all) checkQuotes(row, start)
-    const hidden = all.filter(
-      (row) => isComment(row) && row.cells.length === start.cells.length && hasNumber(row)
-    )
-    if (hidden[0] !== undefined)
+    const head = textOf(firstLines(bytes), path)
+    const start = findStart(head, shape)
+    const checkLimits = shape.limit(start)
+    const rows = new PackedRows()
+    const hidden = { count: 0, firstLine: 0 }
+    readRows(textOf(bytes, path), start, isComment, (row) => {
+      checkQuotes(row, start)
+      if (!isComment(row)) {
+        checkLimits(row)
+        rows.push(row)
+      } else if (row.cells.length === start.cells.length && hasNumber(row)) {
+        hidden.count++
+        hidden.firstLine ||= row.line
+      }
+    })
+    if (hidden.count > 0)
       log.warn?.(
-        `In ${path}, lines that look like rows are skipped because they begin with # (${hidden.length}, the first in line ${hidden[0].line}).`
+        `In ${path}, lines that look like rows are skipped because they begin with # (${hidden.count}, the first in line ${hidden.firstLine}).`
       )
-    const rows = all.filter((row) => !isComment(row))
     if (rows.length === 0) throw new TableError(start.line, 'no rows follow the header')
-    return read({ start, titles: headOf(text).slice(0, start.line - 1), rows })
+    return read({ start, titles: headOf(head).slice(0, start.line - 1), rows })
   } catch (error) {
     throw error instanceof TableError ? new RangeError(`${path}:${error.line}: ${error.message}`) : error
   }
 }
 
 /** @throws RangeError */
-function textOf(bytes: Uint8Array, path: string): string {
-  const text = decodeText(bytes)
-  if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
-  return text.normalize('NFKC').replace(/\r\n?/g, '\n')
+function textOf(bytes: Buffer, path: string): string {
+  const pieces: Buffer[] = []
+  for (let from = 0; from < bytes.length;) {
+    const end = bytes.indexOf('\n', from + PIECE_BYTES) + 1 || bytes.length
+    const text = decodeText(bytes.subarray(from, end))
+    if (text === undefined) throw new RangeError(`${path} ${NOT_UTF8}`)
+    pieces.push(Buffer.from(text.normalize('NFKC').replace(/\r\n?/g, '\n')))
+    from = end
+  }
+  // Node.js keeps a long string from a Buffer outside the heap.
+  return Buffer.concat(pieces).toString()
 }
 
 function firstLines(bytes: Buffer): Buffer {

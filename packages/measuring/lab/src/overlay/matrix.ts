@@ -5,7 +5,7 @@
 //                                                          b,40,0,70                                          a,c,90
 //                                                          c,90,70,0                                          b,c,70
 import { basename } from 'node:path'
-import { type Row, TableError } from '../spreadsheet/table.ts'
+import { type Row, type Start, TableError } from '../spreadsheet/table.ts'
 import { CellError } from '../spreadsheet/values.ts'
 import {
   checkTitles,
@@ -15,7 +15,6 @@ import {
   type DataLog,
   type DataTable,
   isQuantity,
-  MAX_HOSTS,
   MAX_MISSING,
   MISSING,
   type Named,
@@ -38,6 +37,8 @@ interface Measured extends Matrix {
   readonly layout: 'a matrix' | 'a list of pairs'
 }
 
+/** A matrix of this many hosts takes 400 MB. */
+const MAX_HOSTS = 10_000
 const MAX_MS = 600_000
 /** A host may have a number as its name, but not such a one. */
 const FRACTION = /^\d+[.,]\d+$/
@@ -50,7 +51,35 @@ const SHAPE: Shape = {
   isHeader: (cells) => [FROM, TO, RTT].every((names) => columnsNamed(cells, names).length > 0),
   isRow: (cells) =>
     cells.length > 1 && cells.slice(2).every(isTime) && cells.some((cell) => cell && isTime(cell)),
-  advice: 'write a square matrix, or pairs below a header such as from,to,rtt'
+  advice: 'write a square matrix, or pairs below a header such as from,to,rtt',
+  limit: hostCounter
+}
+
+/** Refuses a table with too many hosts as soon as that shows. @throws TableError */
+function hostCounter(start: Start): (row: Row) => void {
+  const { line, cells } = start
+  const mayHaveNames = cells[0] === '' || !isTime(cells[0]) || cells.at(-1) === ''
+  if (cells.length > MAX_HOSTS + (mayHaveNames ? 1 : 0))
+    throw new TableError(line, `the row has ${cells.length} cells; allowed are ${MAX_HOSTS} hosts`)
+  const isPairs = SHAPE.isHeader(cells) || widthOf(start) === 3
+  const columns = isPairs
+    ? [FROM, TO].map((names, at) => (SHAPE.isHeader(cells) ? (columnNamed(start, names) as Named).at : at))
+    : []
+  const hosts = new Set<string>()
+  let rows = 0
+  return (row) => {
+    for (const at of columns) hosts.add(hostOf(row.cells[at]))
+    // The first row of a matrix may hold names. `asMatrix` checks the exact number.
+    if (isPairs ? hosts.size > MAX_HOSTS : ++rows > MAX_HOSTS + 1) throw tooManyHosts(row)
+  }
+}
+
+function tooManyHosts({ line }: Row): TableError {
+  return new TableError(line, `there are too many hosts; allowed are ${MAX_HOSTS}`)
+}
+
+function widthOf({ cells }: Row): number {
+  return cells.findLastIndex(Boolean) + 1
 }
 
 /** The two directions of a pair are averaged. Missing values get the row's median. @throws RangeError */
@@ -108,35 +137,37 @@ function describe(
 function asMatrix(table: DataTable): Measured | undefined {
   const { start } = table
   if (SHAPE.isHeader(start.cells)) return undefined
-  const all = start.isHeader ? [start, ...table.rows] : table.rows
-  const width = all.reduce((most, { cells }) => Math.max(most, cells.findLastIndex(Boolean) + 1), 0)
+  const height = table.rows.length + (start.isHeader ? 1 : 0)
+  const width = table.rows.values().reduce((most, row) => Math.max(most, widthOf(row)), widthOf(start))
+  if (width === 3 && table.rows.length > 3) return undefined
+  const below = () => table.rows.values().drop(start.isHeader ? 0 : 1)
   const [corner = '', ...above] = start.cells.slice(0, width).map(hostOf)
-  const beside = all.slice(1).map(({ cells }) => hostOf(cells[0]))
+  const beside = Array.from(below().take(MAX_HOSTS + 1), ({ cells }) => hostOf(cells[0]))
   const rowOf = new Map(above.map((name, at) => [name, at]))
   // Symmetry also makes the first row and column equal. The top left cell tells the two apart.
   const hasBothNames =
     (corner === '' || !isTime(corner)) &&
-    all.length === width &&
+    height === width &&
     new Set(beside).size === beside.length &&
     beside.every((name) => name !== '' && !FRACTION.test(name) && rowOf.has(name))
-  if (hasBothNames && corner === '' && above.every(isTime) && all[1]?.cells[1] === '')
+  if (hasBothNames && corner === '' && above.every(isTime) && below().next().value?.cells[1] === '')
     throw new TableError(
       start.line,
       'this row may hold names or round trips; write host in the top left cell, or 0 on the diagonal'
     )
-  const rows = hasBothNames ? all.slice(1) : table.rows
-  const hasNamesBeside = !start.isHeader && rows.every(({ cells }) => cells[0] === '' || !isTime(cells[0]))
+  const rows = () => (hasBothNames ? below() : table.rows.values())
+  const hasNamesBeside = !start.isHeader && rows().every(({ cells }) => cells[0] === '' || !isTime(cells[0]))
   const left = hasBothNames || hasNamesBeside ? 1 : 0
-  const size = rows.length
-  const cellAt = (from: number, to: number) => rows[from]?.cells[left + to] ?? ''
+  const size = hasBothNames ? height - 1 : table.rows.length
+  const trips = () => rows().map(({ cells }) => cells.slice(left))
   const isSquare = width - left === size
-  const hasZeroDiagonal = rows.every(
-    (_, at) => /^[0.,]*$/.test(cellAt(at, at)) || MISSING.test(cellAt(at, at))
+  const hasZeroDiagonal = trips().every(
+    (row, at) => /^[0.,]*$/.test(row[at] ?? '') || MISSING.test(row[at] ?? '')
   )
-  const everyPair = (holds: (from: number, to: number) => boolean) =>
-    rows.every((_, from) => rows.every((_, to) => to >= from || holds(from, to)))
+  const isSymmetric = (all: string[][]) =>
+    all.every((row, from) => all.every((other, to) => (row[to] ?? '') === (other[from] ?? '')))
   // Pairs may be square by chance, as `1,2,40` `1,3,90` `2,3,70` are.
-  const isLikeMatrix = () => hasZeroDiagonal || everyPair((from, to) => cellAt(from, to) === cellAt(to, from))
+  const isLikeMatrix = () => hasZeroDiagonal || isSymmetric(trips().toArray())
   if (width === 3 && !hasBothNames && !(isSquare && isLikeMatrix())) return undefined
   if (!isSquare) {
     const lacking = start.isHeader ? above.find((name) => !beside.includes(name)) : undefined
@@ -147,20 +178,22 @@ function asMatrix(table: DataTable): Measured | undefined {
       `the table has ${width} columns and ${counted(size, 'row')}${hint}; ${SHAPE.advice}`
     )
   }
+  if (size > MAX_HOSTS) throw tooManyHosts(start)
   // Half a matrix without its diagonal loses an empty row and column, so its hosts would be shifted.
   const isHalf =
-    everyPair((from, to) => cellAt(from, to) === '') || everyPair((from, to) => cellAt(to, from) === '')
+    trips().every((row, at) => !row.slice(0, at).some(Boolean)) ||
+    trips().every((row, at) => !row.slice(at + 1).some(Boolean))
   if (isHalf && !hasZeroDiagonal && !hasBothNames)
     throw new TableError(start.line, 'half a matrix needs 0 on its diagonal, or the names of its hosts')
 
   const unitMs = hasBothNames ? unitOf(/\p{L}*(?=\W*$)/u.exec(corner.slice(-50))?.[0] ?? '') : undefined
   const read = tripReader(
     table,
-    rows.values().flatMap(({ cells }) => cells.slice(left)),
+    rows().flatMap(({ cells }) => cells.slice(left)),
     unitMs
   )
   const rtt = new Float32Array(size * size)
-  for (const [at, row] of rows.entries()) {
+  for (const [at, row] of rows().map((row, at) => [at, row] as const)) {
     const from = hasBothNames ? (rowOf.get(beside[at] as string) as number) : at
     for (let to = 0; to < size; to++) rtt[from * size + to] = readCell(row, left + to, read)
   }
@@ -178,17 +211,27 @@ function asPairs(table: DataTable): Measured {
   const hosts = new Map<string, number>()
   const numberOf = (cell: string): number => {
     if (FRACTION.test(cell)) throw new CellError(`is no host; ${SHAPE.advice}`)
-    const number = hosts.getOrInsert(hostOf(nameIn(cell)), hosts.size)
-    if (number >= MAX_HOSTS) throw new CellError(`is one host too many; allowed are ${MAX_HOSTS}`)
-    return number
+    return hosts.getOrInsert(hostOf(nameIn(cell)), hosts.size)
   }
-  const pairOf = (row: Row) =>
-    [readCell(row, from.at, numberOf), readCell(row, to.at, numberOf), readCell(row, time.at, read)] as const
-  const measured = table.rows.map(pairOf).filter(([, , ms]) => ms > 0)
+  // For each row, its two hosts and their round trip.
+  const measured = new Float64Array(3 * table.rows.length)
+  table.rows.values().forEach((row, at) => {
+    const pair = [readCell(row, from.at, numberOf), readCell(row, to.at, numberOf)]
+    measured.set([...pair, readCell(row, time.at, read)], 3 * at)
+    if (hosts.size > MAX_HOSTS) throw tooManyHosts(row)
+  })
   const { size } = hosts
   const rtt = new Float32Array(size * size)
-  for (const [at, all] of Map.groupBy(measured, ([one, other]) => one * size + other))
-    rtt[at] = all.reduce((sum, [, , ms]) => sum + ms, 0) / all.length
+  const [sums, counts] = [new Float64Array(rtt.length), new Uint32Array(rtt.length)]
+  for (let at = 0; at < measured.length; at += 3) {
+    const [one = 0, other = 0, ms = 0] = measured.subarray(at, at + 3)
+    if (ms === 0) continue
+    const pair = one * size + other
+    const [sum, count] = [(sums[pair] as number) + ms, (counts[pair] as number) + 1]
+    sums[pair] = sum
+    counts[pair] = count
+    rtt[pair] = sum / count
+  }
   return { size, rtt, layout: 'a list of pairs' }
 }
 

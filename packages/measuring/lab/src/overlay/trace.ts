@@ -1,5 +1,6 @@
 // Reads a churn trace: a table with a row for each session. Its header names the columns of the node, the
 // start, and the end or the duration. Without a header, they are the first three, in seconds.
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import { showDuration } from '@halley/model'
 import { parseDate } from '../spreadsheet/dates.ts'
 import { type Row, TableError } from '../spreadsheet/table.ts'
@@ -55,10 +56,19 @@ const START = ['start', 'first_seen']
 const END = ['end', 'last_seen']
 const DURATION = ['duration']
 
+/** The heap that a row takes until it is a session. */
+const ROW_HEAP_BYTES = 300
+
 const SHAPE: Shape = {
   isHeader: (cells) => [START, [...END, ...DURATION]].every((names) => columnsNamed(cells, names).length > 0),
   isRow: ([, start = '']) => isQuantity(start) || isDate(start),
-  advice: 'name the columns node, start, and end or duration, with units as in start (min)'
+  advice: 'name the columns node, start, and end or duration, with units as in start (min)',
+  limit() {
+    let rows = 0
+    return ({ line }) => {
+      if (++rows * ROW_HEAP_BYTES > CONTENT_HEAP_BYTES) throw new TableError(line, `the trace ${NEEDS_HEAP}`)
+    }
+  }
 }
 
 /** Ten years. No experiment lasts as long, so a trace that begins later has Unix times. */
@@ -72,7 +82,7 @@ const ROUNDED = /^\d[.,]\d{1,6}e\+?\d+$/i
 export function readTrace(path: string, warn?: DataLog['warn'], read?: DataLog['read']): Session[][] {
   return readDataFile(path, SHAPE, { warn }, (table) => {
     const columns = columnsOf(table)
-    const hasDates = isDate(table.rows[0]?.cells[columns.start.at] ?? '')
+    const hasDates = isDate(table.rows.values().next().value?.cells[columns.start.at] ?? '')
     const periods = withoutPauses(periodsOf(table, columns, hasDates))
     // A crawler that has seen a node only once records a session of no length.
     const lasting = periods.filter(({ from, to }) => to > from)
@@ -146,7 +156,7 @@ function periodsOf(table: DataTable, columns: Columns, hasDates: boolean): Perio
   const readEnd = readerOf(end, hasDates && !isDuration)
   const isSet = (row: Row, flag: Named) => readCell(row, flag.at, (cell) => cell !== '' && booleanOf(cell))
 
-  return table.rows.map((row) => {
+  return Array.from(table.rows.values(), (row) => {
     const from = readCell(row, start.at, readStart)
     const stated = readCell(row, end.at, (cell) => (MISSING.test(cell) ? Infinity : readEnd(cell)))
     const seenUntil = isDuration ? from + stated : stated

@@ -1,13 +1,16 @@
 // The files that an experiment names, such as latency matrices and programs. A result folder has copies of them in `data`, and its
 // experiment.yaml finds those, so that it runs again anywhere.
-import { mkdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises'
+
+import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { basename, isAbsolute, join, resolve } from 'node:path'
+import { readWhole } from '@halley/clock/files'
 import { sha256 } from '@halley/model'
 import { isMap, isScalar, type ParsedNode, parseDocument } from 'yaml'
 import { LabError } from '../errors.ts'
 import type { Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
 import { portableProgram } from '../objects/program.ts'
+import { DATA_BYTES } from '../overlay/data-file.ts'
 import { portableProtocol } from '../protocols/compile.ts'
 
 interface Copy {
@@ -41,7 +44,7 @@ async function contentOf(path: string, runs: readonly ExperimentRun[]): Promise<
     if (runs.some(({ settings }) => settings.overlay.protocol === path)) return portableProtocol(path)
     return await (runs.some(({ settings }) => settings.program === path)
       ? portableProgram(path)
-      : readFile(path))
+      : readWhole(path, DATA_BYTES))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const why = code === 'ENOENT' ? 'there is no such file' : message

@@ -1,8 +1,10 @@
 // The format of manifest.json, the index of an experiment's result folder (folder.ts). `halley lab compare`, `halley lab why` and other
 // programs read it.
+
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP, readWhole } from '@halley/clock/files'
+import { parsedBytesOf } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
 import type { Study } from './summary.ts'
@@ -49,10 +51,25 @@ export const RESULT_FILES = [
 /** The subfolder with the data for resuming an experiment. */
 export const RUNS = 'runs'
 
+/** It has the settings of each variant, and of each of its phases. */
+const MANIFEST_BYTES = 256 * 1024 * 1024
+
 /** @throws LabError RESULTS_INVALID */
 export async function readManifest(folder: string): Promise<Manifest> {
-  const text = await readFile(join(folder, MANIFEST), 'utf8').catch(() => undefined)
-  if (text !== undefined) return JSON.parse(text) as Manifest
+  const file = join(folder, MANIFEST)
+  if (existsSync(file))
+    try {
+      const text = String(await readWhole(file, MANIFEST_BYTES))
+      if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw new RangeError(`it ${NEEDS_HEAP}`)
+      return JSON.parse(text) as Manifest
+    } catch (error) {
+      throw new LabError(
+        'RESULTS_INVALID',
+        `cannot read ${file}: ${(error as Error).message}`,
+        { folder },
+        error
+      )
+    }
   const why = !existsSync(folder)
     ? `there is no folder ${folder}`
     : existsSync(join(folder, RUNS))

@@ -71,22 +71,25 @@ export function cellsOf(line: string, separator: string): string[] | undefined {
   }
 }
 
-/** The rows of a whole text, without its header. Comments may have any number of cells. @throws TableError */
-export function readRows(text: string, start: Start, isComment: (row: Row) => boolean): Row[] {
+/** Gives `take` each row of a whole text, without its header. Comments may have any number of cells. @throws TableError */
+export function readRows(
+  text: string,
+  start: Start,
+  isComment: (row: Row) => boolean,
+  take: (row: Row) => void
+): void {
   const checker = new RowChecker(start, isComment)
-  const rows: Row[] = []
-  const take = (cells: string[]) => {
+  const onRecord = (cells: string[]) => {
     const row = checker.next(cells)
-    if (row !== undefined) rows.push(row)
+    if (row !== undefined) take(row)
     return null
   }
   try {
-    parse(from(start, text), { ...optionsFor(start.separator), on_record: take })
+    parse(from(start, text), { ...optionsFor(start.separator), on_record: onRecord })
   } catch (error) {
     throw checker.explained(error)
   }
   checker.end()
-  return rows
 }
 
 /** The same for a stream. @param head the text in which `start` was found @throws TableError */
