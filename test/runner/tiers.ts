@@ -42,7 +42,7 @@ const SLOW: readonly string[] = [
   'packages/applications/servers/test/{archive,topics,web-cache}/simulated.test.ts',
   'packages/applications/servers/test/released/*.test.ts',
   'packages/measuring/simulator/test/{at-rest,checkers,determinism,free-keys,groups,kept,long-absence,long-turns}.test.ts',
-  'packages/measuring/simulator/test/{moves,mutations,plan-text,rolling-quorum,seeds,shrink,stalls,visitors}.test.ts',
+  'packages/measuring/simulator/test/{moves,mutations,plan-text,rolling-quorum,seeds,set-aside,shrink,stalls,visitors}.test.ts',
   'packages/dht/storage/test/{lmdb,log,logged,memory}.test.ts',
   'packages/measuring/testing/test/{absence,answered-deploys,asking-all,busy-object,caches,call-order,classes,consistency,deploy,deployed-limits}.test.ts',
   'packages/measuring/testing/test/{concurrent,crossing/*,failed-sends,failing-timers,full-objects,indexes,large-events,largest-inputs,migrations,network}.test.ts',

@@ -224,7 +224,8 @@ export class Background {
       ...parts,
       mayHaveMissed,
       absence: this.#absence,
-      mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record)
+      mayBeOnlyCopy: (record) => this.#mayBeOnlyCopy(record),
+      isStranger: (home) => this.#contacts.isStranger(home)
     })
     const roles = new Roles({ ...parts, ranges: () => (isVisitor() ? undefined : this.#ranges) })
     const senders = new Senders({ ...parts, roles })
@@ -262,8 +263,9 @@ export class Background {
       roles,
       senders,
       doubted: (key) => this.#quarantine.doubted(key),
+      isUnconfirmed: (key, record) => this.#quarantine.isUnconfirmed(key, record),
       missingFor: (key) => this.outages.missingFor(key),
-      since: () => this.#absence.since
+      since: (key) => (this.outages.hasLost(key) ? init.wall() : this.#absence.since)
     })
     this.#exchanges = new Exchanges({
       ...parts,
@@ -272,7 +274,8 @@ export class Background {
       inbound,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {
-        if (this.#leftovers.count === 0) this.#absence.compared(parts.now())
+        if (this.#quarantine.hasConfirmedAll() && this.#leftovers.count === 0)
+          this.#absence.compared(parts.now())
       }
     })
     const vouching = new Vouching({
@@ -397,7 +400,7 @@ export class Background {
   /** The disk has read a copy synchronously. Returns whether it may be used without asking the other homes about it. */
   trusts(key: Key, copy: Copy, now: Millis): boolean {
     this.#noteLoad(key, copy, now)
-    return !this.#quarantine.doubts(key, copy)
+    return !this.#quarantine.doubts(key, copy.record)
   }
 
   #noteLoad(key: Key, { record }: Copy, now: Millis): void {
@@ -508,7 +511,12 @@ export class Background {
     const homes = outages && { outages, arrivals: this.#init.tenures.arrivals(outages.homes) }
     this.#init.emit({
       type: 'storage.remember',
-      uptime: { ...uptime, ...homes, contacts: this.#contacts.stored, clock: this.#clock.toStore() }
+      uptime: {
+        ...uptime,
+        ...homes,
+        contacts: this.#contacts.stored,
+        clock: this.#clock.toStore()
+      }
     })
   }
 

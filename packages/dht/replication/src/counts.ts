@@ -107,7 +107,7 @@ export const REPLICATION_COUNTS = {
   copiesShrunk: 'copies whose expired values were replaced by tombstones, which freed their room',
   localsDropped:
     'copies whose `local` was emptied, because other nodes showed that this disk had gone back in time',
-  disowned: 'copies dropped because this node was away for longer than the grace time and no home knows them',
+  disowned: 'copies set aside because they are older than the grace time and no home confirms them',
 
   // Change notifications (watch/).
   noticesSent:

@@ -37,7 +37,7 @@ class Observer {
 
   constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
-    this.options = { quorum: DEFAULT_QUORUM, outageMs: DAY, isOpenNetwork: !isPrivate }
+    this.options = { quorum: DEFAULT_QUORUM, graceMs: 7 * DAY, outageMs: DAY, isOpenNetwork: !isPrivate }
     const clocks = { now: () => this.#now, wall: () => this.#now }
     this.#tenures = new Tenures({ self, options: { graceMs: DAY }, ...clocks })
     this.outages = new Outages({

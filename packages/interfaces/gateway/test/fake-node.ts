@@ -321,6 +321,11 @@ export class FakeNode implements HalleyNode {
     yield Buffer.from('copy')
   }
 
+  readonly setAside = {
+    export: async () => ({ objects: [], unread: [], silent: [] }),
+    drop: async () => ({ dropped: 0 })
+  }
+
   async compact() {
     return { databaseBytes: 5_000_000, freedBytes: 12_345_678 }
   }

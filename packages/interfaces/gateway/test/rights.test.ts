@@ -104,7 +104,8 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
         'rooms/:class/:id',
         'disks',
         'copy',
-        'export'
+        'export',
+        'set-aside'
       ),
       ...under('GET /v1/indexes/:class', '', '/:index', '/:index/count'),
       ...under('GET /v1/classes/:class', '', '/instances', '/logs', '/activity'),
@@ -117,7 +118,7 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
       ...under('POST /v1/releases', '', '/missing', '/pieces', '/rollback'),
       ...under('POST /v1/tracker/', 'settings', 'lists/:list', 'keys'),
       ...under('PUT /v1/', 'classes/:class', 'tracker/lists/:list', 'tracker/object'),
-      ...under('DELETE /v1/', 'classes/:class', 'tracker/keys/:passkey', 'tracker/object')
+      ...under('DELETE /v1/', 'classes/:class', 'tracker/keys/:passkey', 'tracker/object', 'set-aside')
     ]
   ]
 ]

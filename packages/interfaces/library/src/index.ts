@@ -135,6 +135,7 @@ export type {
 } from './api/failed-sends.ts'
 export type { KeysPage, ListedKey } from './api/keys.ts'
 export type { KeysOptions } from './api/keys-options.ts'
+export type { SetAside } from './backup/set-aside.ts'
 export type { Cut, CutOptions } from './backup/snapshot.ts'
 export type { RepairReport } from './driver/operator-requests.ts'
 export type { Credential, DestinationOptions } from './driver/webhooks/destinations.ts'

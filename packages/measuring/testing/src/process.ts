@@ -128,6 +128,7 @@ export class TestProcess {
       isStrict: settings.strict,
       copies: new Copies(requests, health.refusals, clock),
       stores: (key) => simulation.keys(id).includes(key),
+      hasSetAside: () => simulation.machine(id).disk.aside.size > 0,
       addressBook: { nodes: new Map() }
     })
     current.operated = operating({

@@ -11,13 +11,14 @@ import {
   exportPage,
   importAlwaysWritable,
   listed,
-  pageQuery
+  pageQuery,
+  setAsideOf
 } from 'halley/simulated'
 import type { SimulatedNode } from './classes.ts'
 
 type StoredMethods = Pick<
   HalleyNode,
-  'logs' | 'keys' | 'lookup' | 'repair' | 'export' | 'exportOne' | 'import'
+  'logs' | 'keys' | 'lookup' | 'repair' | 'export' | 'exportOne' | 'import' | 'setAside'
 >
 
 export type Report<Type> = Extract<ReturnType<Simulation['question']>['report'], { type: Type }>
@@ -51,13 +52,32 @@ export function storedMethods(parts: Parts): StoredMethods {
         return exportPage(await collect(query), next, simulation.clock(id), query.nodes.length)
       }),
     exportOne: (key) => checkedAsync(() => exportOne(client, collect, key, simulation.clock(id))),
+    setAside: setAsideOf(asideRecords(parts), () => simulation.clock(id)),
     import: (...entry) => time.during(importAlwaysWritable(client, classes.arrivals, ...entry))
   }
 }
 
+function asideRecords({ id, simulation }: SimulatedNode): Parameters<typeof setAsideOf>[0] {
+  const records = () => simulation.machine(id).disk.aside
+  return {
+    keys: (after, limit) =>
+      [...records().keys()]
+        .filter((key) => byBytes(key, after) > 0)
+        .sort(byBytes)
+        .slice(0, limit),
+    read: (key) => records().get(key),
+    async remove(keys) {
+      for (const key of keys) records().delete(key)
+    }
+  }
+}
+
+function byBytes(a: Key, b: Key): number {
+  return Buffer.compare(keyBytes(a), keyBytes(b))
+}
+
 function keysAt({ id, simulation }: SimulatedNode, options: KeysOptions): KeysPage {
   const { prefix, after, limit } = checkKeysOptions(options)
-  const byBytes = (a: Key, b: Key): number => Buffer.compare(keyBytes(a), keyBytes(b))
   const found = simulation
     .keys(id)
     .filter((key) => key.startsWith(prefix) && (after === '' || byBytes(key, after) > 0))

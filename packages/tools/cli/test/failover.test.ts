@@ -61,7 +61,7 @@ test('commands use the next node while the first is down, unless they would chan
     assert.equal(err, `halley: ${down} does not answer, so ${second.url.slice(0, -1)} is asked instead`)
   }
   second.seen.length = 0
-  for (const args of [['compact'], ['leave', '--self']])
+  for (const args of [['compact'], ['leave', '--self'], ['repair', '--drop-set-aside']])
     assert.match((await halley(...args)).err, /NODE_UNREACHABLE/)
   assert.deepEqual(second.seen, [])
   assert.match((await through(down, `${down}/b`)('health')).err, /no node answers at .*; nor at .*\/b/)

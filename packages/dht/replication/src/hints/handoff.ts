@@ -240,20 +240,23 @@ export class Handoff {
   #read(delivery: Delivery, handOver: (record: ObjectRecord) => void): void {
     const { options, now, wall, preferences, self, replica } = this.#init
     const { key } = delivery
+    const refused = (): void => {
+      this.#failed(delivery, 'copy')
+      this.#release(delivery, 'copy')
+    }
     replica.read(key, {
       onCopy: ({ record }) => {
         if (isAgeing(record, options.graceMs, wall())) this.#toCheck.set(key, true)
         if (!isOld(record, options.graceMs, wall())) return handOver(record)
         preferences.find(key, now(), (list) => {
           const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n).filter((node) => node !== self)
-          if (homes.every((home) => this.hints.keepsFor(home, key))) handOver(record)
+          // A node that knows no other one cannot tell who the homes are.
+          if (list.every((node) => node === self)) refused()
+          else if (homes.every((home) => this.hints.keepsFor(home, key))) handOver(record)
           else this.#end(delivery, 'hintsGivenUp')
         })
       },
-      refused: () => {
-        this.#failed(delivery, 'copy')
-        this.#release(delivery, 'copy')
-      }
+      refused
     })
   }
 

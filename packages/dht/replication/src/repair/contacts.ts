@@ -121,6 +121,14 @@ export class Contacts {
     return from < time && time <= until && this.#init.wall() - until < this.#init.graceMs
   }
 
+  /**
+   * Whether this node's latest long silence with the other has lasted ever since it began to record
+   * contacts.
+   */
+  isStranger(node: NodeId): boolean {
+    return this.#silenceOf(node)?.[0] === this.#since
+  }
+
   /** Whether this node has exchanged copies with another one that has not left. */
   get hasAny(): boolean {
     return [...this.#contacts.values()].some(({ hasLeft }) => !hasLeft)

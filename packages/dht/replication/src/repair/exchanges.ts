@@ -289,7 +289,7 @@ export class Exchanges {
 
   #ended(plan: ExchangePlan, end: ExchangeEnd): void {
     this.#current = undefined
-    if (end.hasFailed) this.#isRoundFlawless = false
+    if (end.hasFailed || end.rest !== undefined) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
     const isFilling = end.learned >= BULK_KEYS
     if (!end.isCancelled) {

@@ -233,6 +233,7 @@ export class Leftovers {
             return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done(candidate)
           }
           if (confirmation === 'no' || down > 0) return this.#done(candidate)
+          if (confirmation === 'unknown') return this.#confirmHomes(candidate, homes, record, true)
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !isVisitor()
           if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done(candidate)
@@ -245,7 +246,12 @@ export class Leftovers {
 
   // A node may have become a home while the others were asked. It has not vouched, so the copy stays until the next sweep. The copy also
   // stays if the lookup took long: this process may have been paused, and the homes may have changed since.
-  #confirmHomes(candidate: Candidate, homes: readonly NodeId[], record: ObjectRecord): void {
+  #confirmHomes(
+    candidate: Candidate,
+    homes: readonly NodeId[],
+    record: ObjectRecord,
+    setsAside = false
+  ): void {
     const { preferences, leases, now, options } = this.#init
     const { key, n } = candidate
     const askedAt = now()
@@ -253,20 +259,20 @@ export class Leftovers {
       if (now() - askedAt > options.preferenceAgeMs) return this.#done(candidate)
       if (!this.#homesOn(list, n).every((home) => homes.includes(home))) return this.#done(candidate)
       leases.vouched(key)
-      this.#drop(candidate, record)
+      this.#drop(candidate, record, setsAside)
     })
   }
 
-  #drop(candidate: Candidate, record: ObjectRecord): void {
+  #drop(candidate: Candidate, record: ObjectRecord, setsAside: boolean): void {
     const { key } = candidate
     const { replica, counts, now } = this.#init
     if (this.#isProtected(key)) return this.#done(candidate)
     const stored = (): void => {
-      counts.add('leftoversDropped')
+      counts.add(setsAside ? 'disowned' : 'leftoversDropped')
       if (++this.#dropped === BULK_KEYS) this.#sweepAt = Math.min(this.#sweepAt, now() + REPEAT_MS)
       this.#done(candidate)
     }
-    replica.write(key, { forget: record }, { stored, refused: () => this.#done(candidate) })
+    replica.write(key, { forget: record, setsAside }, { stored, refused: () => this.#done(candidate) })
   }
 
   #done(candidate: Candidate): void {

@@ -19,7 +19,7 @@ import {
 } from '@halley/model'
 import type { LongAbsence, UptimeRecord } from '../effects.ts'
 import type { Copy } from '../replica/copy.ts'
-import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
+import { type Survey, type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 /** The node writes an uptime record to its disk this often, or more often if the grace time is short. */
 const UPTIME_EVERY_MS = 3_600_000
@@ -206,6 +206,10 @@ export class Absence {
     return this.#doubt
   }
 
+  get isInTouch(): boolean {
+    return this.#isInTouch
+  }
+
   /** Whether the node has been running, and has heard from no other node for longer than the grace time. */
   get isCutOff(): boolean {
     return this.#doubt?.wasAwake === true && !this.#isInTouch
@@ -241,10 +245,20 @@ export class Absence {
 }
 
 export interface QuarantineInit extends SurveyInit {
-  readonly absence: Pick<Absence, 'doubt' | 'isCutOff' | 'knowsHomes'>
+  readonly absence: Pick<Absence, 'doubt' | 'isCutOff' | 'isInTouch' | 'knowsHomes'>
   /** Whether this node may have acknowledged a version of the record that no other node has received. */
   readonly mayBeOnlyCopy: (record: ObjectRecord) => boolean
+  /** Whether this node had never exchanged copies with the home before its absence. */
+  readonly isStranger: (home: NodeId) => boolean
+  /** A time that has passed by the clocks of the peers too, if any is known. */
+  readonly confirmedTime: () => Millis | undefined
 }
+
+/**
+ * Why a copy is used. `good`: for the rest of the doubt. `superseded`: it is good, but is checked
+ * again at each load. `provisional`: nobody could judge it yet.
+ */
+type Trust = 'good' | 'superseded' | 'provisional'
 
 /** Keys remembered as trusted. */
 const MAX_TRUSTED_KEYS = 10_000
@@ -256,26 +270,28 @@ const UNSURE: Failure = {
 
 /**
  * After a long absence, each older copy is in doubt until anti-entropy has compared everything. When such a copy is loaded, the other homes
- * are asked what they know of it (survey.ts). A witness is a home that should have the object, but knows none of the copy's versions.
+ * are asked what they know of it (survey.ts). A witness is a home that would have the object unless it was deleted, but knows none of the
+ * copy's versions. The first row that fits applies:
  *
- *   a home knows a version of it   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
- *                                  the copy is trusted this once: soon the homes may have forgotten that, too.
- *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy is discarded.
- *   no home does, too few          This proves nothing. The copy stays, because it may be the last.
- *   not all of them answer         Nothing can be said about the key for now. That also holds for too few witnesses just after the return,
- *                                  because the key may have other homes by now.
+ *   a home confirms a version   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
+ *                               the copy is trusted this once: soon the homes may have forgotten that, too.
+ *   enough witnesses            The object was probably deleted. The copy is set aside: it leaves the replica, but stays on the disk for
+ *                               the operator, because it may also be the last one.
+ *   not all homes answer        Nothing can be said about the key for now. That also holds just after the return, because the key may
+ *                               have other homes by now.
+ *   otherwise                   Nobody can have forgotten a deletion, as when the whole cluster was off. The copy stays.
  *
- * The price: an object that only this node still held, because all its other copies were lost meanwhile, is dropped if two homes are
- * witnesses. No object with fewer than three copies is dropped.
+ * A home that doubts its own copy confirms nothing. But unless there is a witness, it spares this node the wait for homes that are down.
  *
  * With W = 1, the node may have acknowledged writes by itself, during its absence or just before. It does not doubt those. And while it is
  * still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
  */
 export class Quarantine {
   readonly #init: QuarantineInit
-  #trusted = new LruMap<Key, true>(MAX_TRUSTED_KEYS)
+  #trusted = new LruMap<Key, Trust>(MAX_TRUSTED_KEYS)
   readonly #doubted = new Map<Key, ObjectRecord>()
   #usedSupersededAt = Number.NEGATIVE_INFINITY
+  #hasUnconfirmed = false
 
   constructor(init: QuarantineInit) {
     this.#init = init
@@ -286,10 +302,20 @@ export class Quarantine {
     this.#trusted = new LruMap(MAX_TRUSTED_KEYS)
   }
 
+  /**
+   * Whether all copies that were loaded since the last call are trusted now. Any other may still be
+   * on the disk, so the doubt has to last.
+   */
+  hasConfirmedAll(): boolean {
+    const hadUnconfirmed = this.#hasUnconfirmed
+    this.#hasUnconfirmed = false
+    return !hadUnconfirmed && this.#doubted.size === 0
+  }
+
   /** Whether the other homes have to be asked about the copy before it is used. */
-  doubts(key: Key, { record }: Copy): boolean {
+  doubts(key: Key, record: ObjectRecord): boolean {
     const { doubt } = this.#init.absence
-    if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
+    if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === 'good') return false
     // Only a signed deletion ends an owned key, and that is never forgotten.
     if (isOwned(key)) return false
     if (this.#init.mayBeOnlyCopy(record)) return false
@@ -299,6 +325,11 @@ export class Quarantine {
     return (
       endOfLife(record) === undefined && record.siblings.every((version) => clientTimeOf(version) < cutoff)
     )
+  }
+
+  /** Whether the copy may yet be set aside. */
+  isUnconfirmed(key: Key, record: ObjectRecord): boolean {
+    return this.doubts(key, record) && this.#trusted.get(key) !== 'superseded'
   }
 
   /** The record of a copy that the homes are being asked about. They get it if they ask, because they may be in doubt themselves. */
@@ -314,36 +345,80 @@ export class Quarantine {
   /** The disk has read a copy. The replica gets it at once, unless the other homes have to be asked first. */
   loaded(key: Key, copy: Copy): void {
     const { self, replica, preferences, now, n, absence, isDown } = this.#init
-    if (!this.doubts(key, copy)) return replica.loaded(key, copy)
+    if (!this.doubts(key, copy.record)) return replica.loaded(key, copy)
     this.#doubted.set(key, copy.record)
+    this.#trusted.delete(key)
     preferences.find(key, now(), (list) => {
       const others = list.slice(0, ownQuorum(copy.record)?.n ?? n).filter((home) => home !== self)
-      // A node that has just returned may know too few homes only because it has not met them yet. It then asks again at the next load.
-      if (others.length < WITNESSES) this.#trust(key, copy, absence.knowsHomes(now()))
-      else if (absence.isCutOff && others.every(isDown)) this.#trust(key, copy, false)
+      const isUnreachable = others.every(isDown)
+      const knowsHomes = absence.knowsHomes(now())
+      // A node that has just returned may not have met the homes yet. It serves the copy only while it
+      // hears from nobody, because it could otherwise pass it on.
+      if (list.length <= 1 && absence.isInTouch && !knowsHomes) this.#refuse(key)
+      else if (others.length === 0) this.#trust(key, copy, knowsHomes ? 'good' : 'provisional')
+      else if (isUnreachable && (absence.isCutOff || others.length < WITNESSES))
+        this.#trust(key, copy, 'provisional')
       else this.#ask(key, copy, others)
     })
   }
 
   #ask(key: Key, copy: Copy, homes: readonly NodeId[]): void {
-    const { n, replica, absence, counts, now } = this.#init
+    const { n, replica, absence, counts, now, isDown } = this.#init
     const knowsHomes = absence.knowsHomes(now())
     const subject = { homes, n, key, record: copy.record, awaySince: () => absence.doubt?.since ?? 0 }
-    surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
-      this.#doubted.delete(key)
+    surveyHomes(this.#init, subject, (survey) => {
+      const { isKnown, isConfirmed, isSuperseded, silent } = survey
       if (isSuperseded) this.#usedSupersededAt = now()
-      if (isKnown) this.#trust(key, copy, !isSuperseded)
-      else if (witnesses >= WITNESSES) {
+      const trust = isSuperseded ? 'superseded' : 'good'
+      if (isConfirmed) return this.#trust(key, copy, trust)
+      const witnesses = this.#witnessesIn(survey)
+      const isComplete = silent === 0 && knowsHomes
+      const needed = isComplete ? this.#fewestWitnesses(copy.record) : WITNESSES
+      if (witnesses >= needed) {
+        this.#doubted.delete(key)
+        this.#hasUnconfirmed = true
         counts.add('disowned')
-        replica.disownLoaded(key, copy)
-      } else if (silent === 0 && knowsHomes) this.#trust(key, copy)
-      else replica.unloaded(key, UNSURE)
+        return replica.setAside(key, copy)
+      }
+      // A home that is up and silent may be a witness, which is just trying to fetch this copy.
+      const isUncontested = witnesses === 0 && silent <= homes.filter(isDown).length
+      const canSpareSilent = isUncontested && (isKnown || homes.length < WITNESSES)
+      if (isComplete || canSpareSilent) return this.#trust(key, copy, knowsHomes ? trust : 'provisional')
+      this.#refuse(key)
     })
   }
 
-  #trust(key: Key, copy: Copy, cachesVerdict = true): void {
+  /**
+   * A home that has joined during the absence is a witness once it has run for the grace time. On
+   * an open network, it only seconds an older one.
+   */
+  #witnessesIn({ witnesses, latecomers }: Survey): number {
+    const { options, isStranger, confirmedTime } = this.#init
+    if (options.isOpenNetwork && witnesses === 0) return 0
+    const joinedBy = (confirmedTime() ?? 0) - options.graceMs
+    return witnesses + latecomers.filter(({ home, since }) => since <= joinedBy && isStranger(home)).length
+  }
+
+  /**
+   * On an open network, a single witness may lie. And no node notices when all homes of an object
+   * with a smaller N go together (outages.ts).
+   */
+  #fewestWitnesses(record: ObjectRecord): number {
+    const { options, n } = this.#init
+    return options.isOpenNetwork || (ownQuorum(record)?.n ?? n) < n ? WITNESSES : 1
+  }
+
+  #refuse(key: Key): void {
+    this.#hasUnconfirmed = true
+    // Homes whose questions have waited for this load still get the doubted record.
+    this.#init.replica.unloaded(key, UNSURE)
     this.#doubted.delete(key)
-    if (cachesVerdict) this.#trusted.set(key, true)
+  }
+
+  #trust(key: Key, copy: Copy, trust: Trust): void {
+    this.#doubted.delete(key)
+    if (trust === 'provisional') this.#hasUnconfirmed = true
+    else this.#trusted.set(key, trust)
     this.#init.replica.loaded(key, copy)
   }
 }

@@ -34,7 +34,17 @@ import {
   type NodeId,
   VIEW_MS
 } from '@halley/model'
-import { type Doubt, Inheritance, notice, type Placed, type Word } from './inheritance.ts'
+import {
+  covers,
+  type Doubt,
+  Inheritance,
+  notice,
+  type Placed,
+  SPANS,
+  type Span,
+  union,
+  type Word
+} from './inheritance.ts'
 import { HOMES_MISSING, type MissingHomes } from './missing-homes.ts'
 import { Advice } from './outages/advice.ts'
 import type { OutageContext } from './outages/context.ts'
@@ -53,6 +63,8 @@ export interface StoredOutages {
   /** A stored record may lack them. */
   readonly ids?: readonly (readonly [Word, NodeId])[]
   readonly views: readonly StoredView[]
+  /** See `hasLost`. */
+  readonly lost?: readonly Span[]
 }
 
 export interface OutagesInit extends Omit<OutageContext, 'quorum'> {
@@ -80,12 +92,14 @@ export class Outages {
   readonly #store: StoreThrottle
   /** When an operator last declared the missing homes lost, by the wall clock. Earlier outages no longer count. */
   #givenUpAt = Number.NEGATIVE_INFINITY
+  #lost: readonly Span[]
 
   constructor(init: OutagesInit) {
     const context = { ...init, quorum: () => init.standings.largerQuorum ?? init.options.quorum }
     const neighbourhood = new Neighbourhood(context, init.stored)
     const views = new Views(context, neighbourhood)
     this.#init = init
+    this.#lost = init.stored?.lost ?? []
     this.#neighbourhood = neighbourhood
     this.#views = views
     this.#deserted = new DesertedBuckets(context, neighbourhood, () => this.#givenUpAt)
@@ -110,6 +124,15 @@ export class Outages {
     return this.#waits.forKey(key, this.#inheritance.unjudged)
   }
 
+  /**
+   * Whether all homes of the key have once stayed away together. This node's lack of a copy then
+   * proves no deletion (survey.ts).
+   */
+  hasLost(key: Key): boolean {
+    this.#noteLosses()
+    return this.#lost.length > 0 && covers(this.#lost, key)
+  }
+
   /** The missing nodes that put some key in doubt. Undefined if there are none. */
   get missing(): MissingHomes | undefined {
     return this.#waits.forAnyKey()
@@ -123,7 +146,8 @@ export class Outages {
       homes: neighbourhood.withoutVolatile(this.#views.refreshHomes()),
       machines: [...neighbourhood.machines],
       ids: [...neighbourhood.ids],
-      views: this.#views.stored
+      views: this.#views.stored,
+      ...(this.#lost.length > 0 && { lost: this.#lost })
     }
   }
 
@@ -136,6 +160,7 @@ export class Outages {
   update(neighbours: readonly Neighbour[], settledAt: Millis): void {
     const { now, stored } = this.#init
     const views = this.#views
+    this.#noteLosses()
     const isFirstUpdate = !this.#neighbourhood.isKnown
     const change = this.#neighbourhood.update(neighbours)
 
@@ -184,7 +209,20 @@ export class Outages {
     this.#inheritance.passOn(0)
   }
 
+  /**
+   * To be called before a view may forget its missing homes. A short outage does not count, because
+   * its homes return with their copies.
+   */
+  #noteLosses(afterMs = Math.min(this.#init.options.outageMs, this.#init.options.graceMs / 2)): void {
+    for (const view of this.#views.all) {
+      if (view.missing.size < this.#init.options.quorum.n || this.#views.ageOf(view) < afterMs) continue
+      const spans = union([...this.#lost, ...this.#doubts.ofView(view, [...view.missing].sort()).spans])
+      this.#lost = spans.length <= SPANS ? spans : [[(spans[0] as Span)[0], (spans.at(-1) as Span)[1]]]
+    }
+  }
+
   #forgetMissing(): void {
+    this.#noteLosses(0)
     this.#givenUpAt = this.#init.wall()
     this.#inheritance.dropClaims()
     for (const view of this.#views.all) for (const word of view.missing) view.setFate(word, 'replaced')
@@ -200,6 +238,7 @@ export class Outages {
     this.#inheritance.tick(now)
     this.#store.tick()
     if (now < this.#views.nextCloseAt) return
+    this.#noteLosses()
     this.#views.closeDue(now)
     this.#store.request()
   }

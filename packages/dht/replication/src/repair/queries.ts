@@ -62,9 +62,9 @@ export function bytesOf({ held = [] }: ListedKey): number {
 
 /** The versions of a key that a node knows. */
 export interface Known extends CausalHistory {
-  /** Whether the node counts itself among the key's homes. */
+  /** Whether the node counts itself among the key's homes, and does not doubt its copy. */
   readonly isHome: boolean
-  /** Since when the node has been present without a long absence, and has had room for all copies. */
+  /** Since when the node has been present without a long absence, and has missed no copies. */
   readonly since: Millis
 }
 

@@ -4,7 +4,8 @@
 //
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
 //   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that
-//     may simply never have received the object. So may one that was away itself, or has refused a copy for lack of room since.
+//     may simply never have received the object. So may one that was away itself, has refused a copy for lack of room, or has seen
+//     all the key's former homes go together (outages.ts).
 //   - At least one such home has received the copy, as far as this node can tell. A home has not if this node still has a hint for it, or has
 //     been out of touch with it since before the write (contacts.ts).
 // A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
@@ -27,17 +28,24 @@ import {
 import type { Parts } from '../parts.ts'
 import { askVersions, type Known } from './queries.ts'
 
-/** This many witnesses prove that the object was deleted. */
+/** This many witnesses suffice, whatever the other homes would say. */
 export const WITNESSES = 2
 
 export interface Survey {
   /** A home knows a version of the copy. */
   readonly isKnown: boolean
+  /** Such a home does not doubt its own copy. */
+  readonly isConfirmed: boolean
   /** A home knows that a version of the copy was superseded. */
   readonly isSuperseded: boolean
   /** Homes that know that all its versions were superseded. */
   readonly superseding: number
   readonly witnesses: number
+  /**
+   * The homes that know none of the versions, and came too late to be witnesses. Empty if the
+   * earlier homes may all have missed the copy.
+   */
+  readonly latecomers: readonly { readonly home: NodeId; readonly since: Millis }[]
   /** Homes that did not answer. */
   readonly silent: number
 }
@@ -68,17 +76,22 @@ export function surveyHomes(
 ): void {
   let pending = homes.length
   let isKnown = false
+  let isConfirmed = false
   let isSuperseded = false
   let superseding = 0
   const witnesses: NodeId[] = []
+  const latecomers: Survey['latecomers'][number][] = []
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(clientTimeOf))
   // If the copy has nothing but ticks and merges, the hints may be for those.
   const hasWrite = record.siblings.some((version) => includesDot(writesOf(version), version.dot))
   const reached = homes.filter((home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt))
   const end = (): void => {
-    const wasDelivered = witnesses.some((home) => reached.includes(home))
-    done({ isKnown, isSuperseded, superseding, witnesses: wasDelivered ? witnesses.length : 0, silent })
+    const isUndelivered = witnesses.length > 0 && !witnesses.some((home) => reached.includes(home))
+    const deniers = isUndelivered
+      ? { witnesses: 0, latecomers: [] }
+      : { witnesses: witnesses.length, latecomers }
+    done({ isKnown, isConfirmed, isSuperseded, superseding, silent, ...deniers })
   }
   if (pending === 0) end()
   for (const home of homes)
@@ -86,9 +99,11 @@ export function surveyHomes(
       if (known === undefined) silent++
       else if (knowsVersionOf(known.context, record)) {
         isKnown = true
+        isConfirmed ||= known.isHome
         isSuperseded ||= record.siblings.flatMap(namesOf).some((dot) => wasSuperseded(known, dot))
         if (record.siblings.every(({ dot }) => wasSuperseded(known, dot))) superseding++
       } else if (known.since < Math.max(writtenAt, awaySince())) witnesses.push(home)
+      else latecomers.push({ home, since: known.since })
       if (--pending === 0) end()
     })
 }

@@ -21,7 +21,7 @@
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
 // (survey.ts) before any of them is sent the copy. A witness is a home that should have the object, but knows none of the copy's versions.
 //
-//   no home knows it, two witnesses    The object was deleted: the copy is dropped.
+//   no home knows it, two witnesses    The object was probably deleted: the copy is set aside for the operator.
 //   no home knows it, and homes that   No home is sent the copy, and it stays.
 //   are down or silent could make two
 //   no home knows it, too few          The copy is sent, as if it were recent.
@@ -33,8 +33,7 @@
 //   on an open network                 without waiting for the other homes.
 //
 // A copy does not count as old if it became a leftover within the grace time, as when a long partition heals, or if this node may have
-// acknowledged it alone (W = 1). For other records this rule has the same price as in long-absence.ts: the last surviving copy of an object
-// is dropped if two homes are witnesses.
+// acknowledged it alone (W = 1).
 import {
   type CausalHistory,
   covers,
@@ -56,11 +55,17 @@ export interface VouchingInit extends SurveyInit {
   readonly isOld: (record: ObjectRecord) => boolean
 }
 
-/** A home's answer. `ahead`: it vouches, and the copy is outdated: the home knows of later writes, or the object is gone and its deletion purged. */
+/**
+ * A home's answer. `ahead`: it vouches, and the copy is outdated: the home knows of later writes,
+ * or the copy is a tombstone that it has purged.
+ */
 export type Confirmation = 'no' | 'yes' | 'ahead'
 
-/** The result of asking all homes. `obsolete`: no home needs the copy, not even one that is down. */
-type Verdict = Confirmation | 'obsolete'
+/**
+ * The result of asking all homes. `obsolete`: no home needs the copy, not even one that is down.
+ * `unknown`: the witnesses deny it.
+ */
+type Verdict = Confirmation | 'obsolete' | 'unknown'
 
 /** `refused`: the home does not take the copy from this node. A vector: it refuses the copy as late, and knows these writes. */
 type Answer = Confirmation | 'refused' | VersionVector
@@ -114,7 +119,7 @@ export class Vouching {
       if (options.isOpenNetwork && superseding >= WITNESSES) done('obsolete')
       else if (isKnown) askEach('knowing')
       else if (!mayBeDeleted) askEach('all')
-      else done(silent === 0 && witnesses >= WITNESSES ? 'ahead' : 'no')
+      else done(silent === 0 && witnesses >= WITNESSES ? 'unknown' : 'no')
     })
   }
 

@@ -54,8 +54,13 @@ export interface Change {
   readonly hint?: NodeId | undefined
   /** Drops the hint for this replica, which has the copy now. */
   readonly unhint?: NodeId
-  /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */
+  /**
+   * Drop the copy, if its record is still this one and no other write is in flight. It is never
+   * combined with the fields above.
+   */
   readonly forget?: ObjectRecord
+  /** With `forget`: the record is kept for the operator. */
+  readonly setsAside?: boolean
   /** The copy's record with tombstones for expired versions. It takes the place of that record, unless the copy has learnt something since. */
   readonly shrunk?: ObjectRecord
 }
@@ -86,6 +91,11 @@ export interface Store extends TimerChange {
   readonly unindex?: number
   /** The copy is removed: neither record nor local state stays. */
   readonly forgotten?: true
+  /**
+   * The key's former record, which no home confirms. The disk keeps it apart from the copies, until
+   * an operator drops it.
+   */
+  readonly aside?: ObjectRecord
   /** The highest epoch of any copy of this database, from now on. */
   readonly epoch?: number
 }

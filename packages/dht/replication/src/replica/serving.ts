@@ -41,10 +41,15 @@ export interface ServingInit extends BackgroundParts {
   readonly requestBegan: () => void
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
+  /** Whether the other homes have yet to confirm that record. */
+  readonly isUnconfirmed: (key: Key, record: ObjectRecord) => boolean
   /** The missing nodes at which the key may exist (see repair/outages.ts). */
   readonly missingFor: (key: Key) => MissingHomes | undefined
-  /** When this database was created, the node returned from its latest long absence, or it last had no room for a copy. */
-  readonly since: () => Millis
+  /**
+   * When this database was created, the node returned from its latest long absence, or it may last
+   * have missed a copy of the key.
+   */
+  readonly since: (key: Key) => Millis
 }
 
 type Rpc<T extends Message['type']> = Message & { type: T }
@@ -233,15 +238,16 @@ export class Serving {
 
   /** What this node knows of the key. Answered by `known`, or `failed`. */
   #versions(from: NodeId, { id, n, key }: Rpc<'versions'>): void {
-    const { replica, inbound, doubted, since } = this.#init
-    const answerWith = ({ context, siblings }: ObjectRecord): void =>
+    const { replica, inbound, roles, doubted, isUnconfirmed, since } = this.#init
+    const answerWith = (record: ObjectRecord): void =>
       this.#answer(from, {
         type: 'known',
         id,
-        home: this.#init.roles.rangeOf(n, key) !== undefined,
-        since: since(),
-        context,
-        dots: siblings.map(({ dot }) => dot)
+        // A copy in doubt may yet be set aside, so nobody may rely on it.
+        home: roles.rangeOf(n, key) !== undefined && !isUnconfirmed(key, record),
+        since: since(key),
+        context: record.context,
+        dots: record.siblings.map(({ dot }) => dot)
       })
     // The caller may be in doubt about its own copy. So this node answers even if its copy is in doubt too, including a doubt that arose
     // while the copy was being loaded.

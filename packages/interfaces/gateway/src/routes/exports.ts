@@ -116,11 +116,33 @@ const IMPORT: RouteDescription = {
   example: `-X POST http://127.0.0.1:7070/v1/import -H 'content-type: application/json' -d '{"key": "colour", "value": "blue"}'`
 }
 
+const SET_ASIDE: RouteDescription = {
+  does: 'Shows the objects that this node has [set aside](../operate/failures.md#a-node-was-away-for-over-a-week), a page at a time.',
+  right: 'operate',
+  query: { next: 'the `next` of the previous page' },
+  answer: {
+    objects: 'a list, as in `GET /v1/export`',
+    unread: 'keys whose records are damaged',
+    next: 'present if there is another page'
+  },
+  errors: ['KEY_INVALID']
+}
+
+const DROP_SET_ASIDE: RouteDescription = {
+  does: 'Deletes all objects that this node has set aside.',
+  right: 'operate',
+  answer: { dropped: 'their number' }
+}
+
 const COPY: RouteDescription = {
   does: 'Copies the database of this node, while it is in use. [`halley backup`](../operate/backup.md) turns the response into a data folder.',
   right: 'operate',
   statuses: { 200: 'the copy follows, as `application/octet-stream`' },
   example: 'http://127.0.0.1:7070/v1/copy --output copy'
+}
+
+function lineOf(object: ExportedObject): object {
+  return exportLine(object, (holder: WithValue) => jsonOfValueIn(holder, true))
 }
 
 export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
@@ -133,9 +155,13 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
     { method: 'GET', path: '/v1/copy', about: COPY, answer: copy },
     jsonRoute('GET', '/v1/export', EXPORT, async ({ query }) => {
       const { objects, ...page } = await exportPage(node, query)
-      const write = (holder: WithValue) => jsonOfValueIn(holder, true)
-      return { objects: objects.map((object) => exportLine(object, write)), ...page }
+      return { objects: objects.map(lineOf), ...page }
     }),
+    jsonRoute('GET', '/v1/set-aside', SET_ASIDE, async ({ query }) => {
+      const { objects, unread, next } = await node.setAside.export(query.next)
+      return { objects: objects.map(lineOf), unread, next }
+    }),
+    jsonRoute('DELETE', '/v1/set-aside', DROP_SET_ASIDE, () => node.setAside.drop()),
     jsonRoute('POST', '/v1/import', IMPORT, async ({ call, query }) => {
       const { ifNoneMatch } = query
       if (ifNoneMatch !== undefined && ifNoneMatch !== '*') throw invalid('here, "ifNoneMatch" can only be *')

@@ -42,6 +42,7 @@ import type {
 import type { Coordinate, ObjectLimits, Quorum, Value } from '@halley/model'
 import type { HealthNotice, HealthProblem } from '@halley/model/problems'
 import type { ClusterView, NodeLibp2p, ReachView, ServiceMap } from '@halley/network'
+import type { SetAside } from '../backup/set-aside.ts'
 import type { Cut, CutOptions } from '../backup/snapshot.ts'
 import type { RepairReport } from '../driver/operator-requests.ts'
 import type { JoinableTopics } from '../topics/topics.ts'
@@ -192,6 +193,11 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
   export(next?: string): Promise<ExportPage>
   /** Exports one object. There is no further page. */
   exportOne(key: string): Promise<ExportPage>
+  /**
+   * The objects that this node has [set
+   * aside](../operate/failures.md#a-node-was-away-for-over-a-week). Other nodes are not asked.
+   */
+  readonly setAside: SetAside
   /**
    * A snapshot of this node's database, as `halley backup` saves it, taken when the first bytes are read. A
    * caller that stops early has to call `return`, as `for…of` does.

@@ -24,7 +24,9 @@ import { type CopyStreams, copyStreams } from '../backup/copy-stream.ts'
 import { exportOne } from '../backup/export-one.ts'
 import { importAlwaysWritable } from '../backup/import.ts'
 import { collectPatiently } from '../backup/patient-pages.ts'
+import { setAsideOf } from '../backup/set-aside.ts'
 import { usableAddresses } from '../driver/cluster/ring.ts'
+import { asideRecords } from '../driver/disk/set-aside.ts'
 import type { Health } from '../health/health.ts'
 import type { JoinableTopics } from '../topics/topics.ts'
 import type { Compacted, HalleyNode, OrderedObjects, StopOptions } from './api.ts'
@@ -116,6 +118,7 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
     coordinates: () => node.peers.coordinates.own,
     timings: () => parts.counters.timings.all(),
     repair: (key) => checkedAsync(() => requests.repair(key === undefined ? undefined : parseKey(key))),
+    setAside: setAsideOf(asideRecords(storage), wallMs),
     copy: () => storage.copy(),
     ...copyStreams({
       // A program may have wrapped `copy`.

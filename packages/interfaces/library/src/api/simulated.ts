@@ -4,6 +4,7 @@ export { Counters, checked, checkedAsync, exportPage, pageQuery } from '@halley/
 export { isSigned } from '../auth/signatures.ts'
 export { exportOne } from '../backup/export-one.ts'
 export { importAlwaysWritable } from '../backup/import.ts'
+export { setAsideOf } from '../backup/set-aside.ts'
 export { Validators } from '../driver/handlers/validators.ts'
 export { OperatorRequests } from '../driver/operator-requests.ts'
 export { Copies } from '../health/copies.ts'

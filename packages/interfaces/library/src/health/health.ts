@@ -29,6 +29,7 @@ import {
   lossFindings,
   mismatchFindings,
   portFindings,
+  SET_ASIDE,
   STOPPING,
   warningFindings
 } from './part-problems.ts'
@@ -71,6 +72,8 @@ interface MonitoredNode {
   readonly copies: Copies
   /** Whether this node's disk has a version of the object. */
   readonly stores: (key: string) => boolean
+  /** Whether its disk has records that no home has confirmed. */
+  readonly hasSetAside?: () => boolean
   readonly addressBook: Pick<AddressBook, 'nodes'>
   /** Takes a function to call whenever the node does more than its upkeep. If absent, the checks never rest. */
   readonly watch?: (onActivity: () => void) => void
@@ -298,6 +301,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     for (const key of this.#lost) if (this.#monitored?.stores(key)) this.#lost.delete(key)
     return [
       ...lossFindings(this.#lost),
+      ...(this.#monitored?.hasSetAside?.() ? [SET_ASIDE] : []),
       ...warningFindings('jwt-keys-unavailable', this.provider?.problem),
       ...warningFindings('folder-set-aside', this.disk.warnings),
       ...warningFindings('class-migrating', this.classes?.warnings)

@@ -19,6 +19,19 @@ export const STOPPING: Finding = {
   unready: 'the node is about to stop'
 }
 
+const UNCONFIRMED =
+  'this node has set aside old objects that no other home has: they were deleted while it was away, or these are their last copies'
+
+const SAVE_OR_DROP =
+  'Save them with "halley export FILE --set-aside" at this node, and restore those that you want with "halley import FILE --if-absent [KEY…]". Then drop them with "halley repair --drop-set-aside"'
+
+export const SET_ASIDE: Finding = {
+  kind: 'objects-set-aside',
+  message: UNCONFIRMED,
+  remedy: SAVE_OR_DROP,
+  warning: `${UNCONFIRMED}. ${SAVE_OR_DROP}`
+}
+
 /** The remedies for the parts that report plain sentences, by kind. */
 const REMEDIES = {
   'object-lost': 'Write the damaged objects again, or restore them from a backup',

@@ -54,6 +54,7 @@ import { ringStart, waitForRingPeer } from '../driver/cluster/ring.ts'
 import { epochOf, hasVersion, readUptime } from '../driver/disk/disk.ts'
 import { NewcomerNote } from '../driver/disk/newcomer.ts'
 import { orderDisk } from '../driver/disk/order-disk.ts'
+import { asideRecords } from '../driver/disk/set-aside.ts'
 import { diskSources } from '../driver/disk/sources.ts'
 import { Driver } from '../driver/driver.ts'
 import { randomDrops } from '../driver/handlers/cached.ts'
@@ -155,6 +156,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     copies,
     requests,
     stores,
+    hasSetAside: () => asideRecords(opened.storage).keys('', 1).length > 0,
     addressBook
   }
   closers.push(health.begin({ ...monitored, watch, lacksDescriptors, load: driver.load }))

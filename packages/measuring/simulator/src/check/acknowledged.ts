@@ -13,7 +13,7 @@
 // On an open network, an outranked rival ends with the object that has outranked it (docs/build/objects/guarding.md). Otherwise a stranger could inherit the key.
 //
 // A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. It is also excused if
-// some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object.
+// some have, and all other holders were away for longer than the grace time: such a copy looks like that of a deleted object, and is set aside.
 import {
   activeSiblings,
   type Dot,

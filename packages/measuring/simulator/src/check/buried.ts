@@ -5,14 +5,14 @@
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
-// - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
-//   throughout, with room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or
-//   it cannot know that any of those homes has received the version; or two homes were away, and confirm each other's copies. The rules are in dht/replication/src/repair/long-absence.ts.
+// - A node was away for longer than tombstones are kept (the grace time), and none of the key's replicas (homes) stayed up throughout, with
+//   room for all copies, to tell it about the deletion; or it wrote the version itself, with W = 1; or it cannot know that any of those homes
+//   has received the version. An open network needs two such homes. The rules are in dht/replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lostHolders } from './holders.ts'
 import { homesOf } from './homes.ts'
-import { Absences, WITNESSES, wasKeptForAll, wasUnconfirmed } from './sleepers.ts'
+import { Absences, fewestWitnesses, wasKeptForAll, wasUnconfirmed } from './sleepers.ts'
 import { type Checker, type Story, successOf } from './story.ts'
 import { mayResurrect, nameOf, supersedes } from './versions.ts'
 
@@ -37,8 +37,7 @@ export const buried: Checker = function* (story, plan) {
     if (refusesCopies(plan)) return false
     const homes = homesOf(story, plan, key)
     return (
-      homes.filter((home) => !absent.has(home)).length >= WITNESSES &&
-      homes.filter((home) => absences.wasAway(home)).length < 2 &&
+      homes.filter((home) => !absent.has(home)).length >= fewestWitnesses(plan, key) &&
       !wasKeptForAll(story, absent, key, homes)
     )
   }

@@ -4,9 +4,9 @@
 // There are four exceptions, all about the grace time, for which tombstones are kept:
 //
 // - The object was deleted or has expired, and the grace time has passed.
-// - The copy is older than the grace time, no home knows any of its versions, and each of them has been superseded.
-// - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up
-//   ever since it was written.
+// - The copy is older than the grace time, no home knows any of its versions, each of them has been superseded, and it is set aside.
+// - The copy is from before the node slept past the grace time, no home that stayed up knows any of its versions, enough homes were up
+//   ever since it was written, and it is set aside.
 // - On an open network, the copy is older than the grace time, and two homes have superseded all its versions.
 //
 // On an open network, a home beyond the default N may also lack the copy, if another home has its writes and later ones. Such a home refuses the copy
@@ -15,7 +15,7 @@
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
-import { Absences, WITNESSES } from './sleepers.ts'
+import { Absences, fewestWitnesses, WITNESSES } from './sleepers.ts'
 import type { Checker } from './story.ts'
 import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './versions.ts'
 
@@ -36,9 +36,15 @@ export const leftovers: Checker = function* (story, plan) {
     siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
     siblings.every(({ dot }) => wasSuperseded(key, dot))
   /** The third exception above. `isOldAndSuperseded` is the second. */
-  const isGivenUp = (node: NodeId, homes: readonly NodeId[], before: ObjectRecord, at: number): boolean =>
+  const isGivenUp = (
+    node: NodeId,
+    homes: readonly NodeId[],
+    key: Key,
+    before: ObjectRecord,
+    at: number
+  ): boolean =>
     absences.isFromBefore(before, node, at) &&
-    homes.filter((home) => absences.isWitness(home, before)).length >= WITNESSES
+    homes.filter((home) => absences.isWitness(home, before)).length >= fewestWitnesses(plan, key)
   const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
     // A home may purge its tombstone just after it has confirmed that it has the leftover's writes.
     const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
@@ -78,8 +84,9 @@ export const leftovers: Checker = function* (story, plan) {
     if (missing.length === 0) continue
     const superseding = homes.filter((home) => hasSupersededAll(home, key, before))
     if (isOpenNetwork && superseding.length >= WITNESSES && isOldAndSuperseded(key, before, at)) continue
-    const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, before, at)
-    if (mayGo && !isKnownToAny(homes, key, before)) continue
+    const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, key, before, at)
+    const awake = homes.filter((home) => !absences.wasAway(home))
+    if (mayGo && event.isSetAside && !isKnownToAny(awake, key, before)) continue
     const message = `${node} drops its copy of ${key}, though these homes lack a part of it: ${missing.join(' ')}`
     yield { check: 'leftovers', message, at }
   }

@@ -1,15 +1,24 @@
 // A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
-// cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy
+// cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node sets a copy aside
 // if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
 import { clientTimeOf, type Dot, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
-import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import type { EventOf } from '../world/trace.ts'
 import type { Story } from './story.ts'
 import { AHEAD, knows } from './versions.ts'
 
-/** The number of homes that have to confirm a deletion before a sleeper discards a copy. */
+/**
+ * The number of homes that have to confirm a deletion before a copy is given up, whatever the
+ * others say.
+ */
 export const WITNESSES = 2
+
+/** How many suffice for a sleeper if all homes answer. */
+export function fewestWitnesses(plan: Plan, key: Key): number {
+  const { isOpenNetwork, quorum } = plan.world.node
+  return isOpenNetwork || quorumOf(plan, key).n < quorum.n ? WITNESSES : 1
+}
 
 /** How many uptime records a node writes within the grace time. After a sleep, the last one tells when it fell asleep. */
 const UPTIME_RECORDS_IN_GRACE = 16

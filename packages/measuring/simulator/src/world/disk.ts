@@ -15,7 +15,17 @@ import {
   type StoredVersions,
   withoutMembers
 } from '@halley/cores'
-import type { Cancel, Key, Membership, Millis, NodeId, Prng } from '@halley/model'
+import {
+  type Cancel,
+  EMPTY_RECORD,
+  type Key,
+  type Membership,
+  type Millis,
+  mergeToFit,
+  type NodeId,
+  type ObjectRecord,
+  type Prng
+} from '@halley/model'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { Hang } from './hang.ts'
@@ -91,6 +101,8 @@ export class Disk {
   isFull = false
   /** By how much a fault delays every store. */
   addMs: Millis = 0
+  /** The records that no home has confirmed. */
+  aside = new Map<Key, ObjectRecord>()
   #copies = new Map<Key, Copy>()
   #debts = new Map<string, Debt>()
   #hints = new Map<NodeId, Set<Key>>()
@@ -172,10 +184,11 @@ export class Disk {
     const isReplaced = isNoticed || this.isReplaced
     const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
     const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
+    const aside = new Map(from.aside)
     return () => {
       const keys = new Set([...this.#copies.keys(), ...copies.keys()])
       const changed = [...keys].filter((key) => copies.get(key) !== this.#copies.get(key))
-      Object.assign(this, { index, timers, order, uptime, membership, versions, epoch, isReplaced })
+      Object.assign(this, { index, timers, order, uptime, membership, versions, epoch, isReplaced, aside })
       this.#copies = copies
       this.#debts = debts
       this.#damaged = damaged
@@ -284,6 +297,8 @@ export class Disk {
       return
     }
     if (record !== undefined || forgotten === true) this.copiesWritten++
+    if (store.aside !== undefined)
+      this.aside.set(key, mergeToFit(this.aside.get(key) ?? EMPTY_RECORD, store.aside))
     const before = this.copy(key)
     const mark = index ?? before.mark
     if (forgotten === true) this.#copies.delete(key)
@@ -315,6 +330,7 @@ export class Disk {
       ...(record === undefined ? {} : { record }),
       ...(local === undefined ? {} : { local }),
       ...(forgotten === undefined ? {} : { forgotten }),
+      ...(store.aside === undefined ? {} : { isSetAside: true }),
       hints,
       unhints,
       askedAt

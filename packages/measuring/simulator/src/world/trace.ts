@@ -78,6 +78,8 @@ export type EventBody =
       readonly local?: EncodedValue | null
       /** The copy was removed. */
       readonly forgotten?: true
+      /** The disk keeps the former record for the operator. */
+      readonly isSetAside?: true
       readonly hints: readonly NodeId[]
       readonly unhints: readonly NodeId[]
       /** When the node began the store. */

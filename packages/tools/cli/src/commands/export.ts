@@ -4,6 +4,7 @@
 import {
   CliError,
   type Command,
+  firstNode,
   isStandardOutput,
   isStream,
   type ObjectOptions,
@@ -24,6 +25,7 @@ import {
 
 interface ExportCommand extends ObjectOptions {
   readonly resume?: boolean
+  readonly setAside?: boolean
 }
 
 export function addExport(program: Command, terminal: Terminal): void {
@@ -36,10 +38,13 @@ export function addExport(program: Command, terminal: Terminal): void {
     .option('--resume', 'resume a failed or interrupted export to this file')
     .withOrdered('include only ordered objects (default: both kinds)')
     .option('--no-ordered', 'include only always-writable objects')
+    .option('--set-aside', 'export only the objects that this node has set aside after a long absence')
     .withNode()
     .examples('halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
     .action(async (file = '-', options: ExportCommand) => {
       if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
+      if (options.setAside && (options.resume || options.ordered))
+        command.error('error: --set-aside takes neither --resume nor --ordered')
       const { doubts, aside, ...found } = await exportTo(file, options, terminal)
       const summary = `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
       if (!isStandardOutput(file)) terminal.out(options.json ? JSON.stringify(found) : summary)
@@ -60,16 +65,20 @@ async function exportTo(
   options: ExportCommand,
   terminal: Terminal
 ): Promise<ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
-  const collector = new Collector(new Retries(options, terminal), options.ordered)
+  // Another node would have set aside other objects.
+  const target = options.setAside ? firstNode(options) : options
+  const collector = new Collector(new Retries(target, terminal), options.ordered)
   let output: Output | undefined
   try {
     const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
     output = resumed?.output ?? (await openOutput(file, terminal))
-    const found = await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
+    const found = options.setAside
+      ? await collector.collectSetAside(output)
+      : await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
     return { ...found, aside: await output.finish(found.doubts.length === 0) }
   } catch (error) {
     const canResume = await output?.abandon()
     if (error instanceof Error && 'syscall' in error) throw unwritable(file, error)
-    throw canResume ? resumable(error, 'to continue, add --resume') : error
+    throw canResume && !options.setAside ? resumable(error, 'to continue, add --resume') : error
   }
 }

@@ -1,8 +1,11 @@
 // halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
 // halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
+// halley repair --drop-set-aside: deletes the old copies that a node has set aside because no other replica confirms them.
 import { setTimeout } from 'node:timers/promises'
 import {
+  ask,
   type Command,
+  firstNode,
   getJson,
   keyArgument,
   type NodeOptions,
@@ -17,10 +20,14 @@ import type { HealthView } from 'halley'
 interface RepairCommand extends NodeOptions {
   readonly all?: boolean
   readonly wait?: boolean
+  readonly dropSetAside?: boolean
 }
 
 /** The interval at which progress is polled. */
 const POLL_MS = 2_000
+
+/** A node may have set aside all its objects, and answers when the last one is dropped. */
+const DROP_MS = 3_600_000
 
 export function addRepair(program: Command, terminal: Terminal): void {
   const command = program
@@ -29,10 +36,16 @@ export function addRepair(program: Command, terminal: Terminal): void {
     .argument('[key]', 'key of the object', keyArgument)
     .option('--all', 'compare every object on this node with its other replicas')
     .option('--wait', 'with --all: show progress until no object in the network is missing a copy')
+    .option('--drop-set-aside', 'delete the objects that this node has set aside after a long absence')
     .withNode()
     .examples('halley repair greeting', 'halley repair --all --wait')
     .action(async (key: string | undefined, options: RepairCommand) => {
       const { json, all, wait } = options
+      if (options.dropSetAside) {
+        if (key !== undefined || all || wait)
+          command.error('error: --drop-set-aside takes no key, --all or --wait')
+        return dropSetAside(options, terminal)
+      }
       if ((key === undefined) === (all !== true)) command.error('error: give either a key or --all')
       if (wait && !all) command.error('error: --wait is for --all')
       const body = key === undefined ? { all: true } : { key }
@@ -42,6 +55,12 @@ export function addRepair(program: Command, terminal: Terminal): void {
       else terminal.out(key === undefined ? describeAll(reply) : describeKey(key, reply))
       if (wait) await untilRepaired(options, json === true, terminal)
     })
+}
+
+async function dropSetAside({ json, ...target }: NodeOptions, terminal: Terminal): Promise<void> {
+  const request = { method: 'DELETE', path: '/v1/set-aside', extraMs: DROP_MS } as const
+  const { body } = await ask<{ dropped: number }>(firstNode(target), request)
+  terminal.out(json ? JSON.stringify(body) : `dropped ${plural(body.dropped, 'object')}`)
 }
 
 async function untilRepaired(target: Target, json: boolean, terminal: Terminal): Promise<void> {

@@ -162,6 +162,22 @@ export class Collector {
     return { objects: objects - this.#reservedObjects, silent, unread, doubts, flaw: checkpoint.flaw }
   }
 
+  /** Writes an export of the objects that the node has set aside. */
+  async collectSetAside(output: Pick<Output, 'write'>): ReturnType<Collector['collect']> {
+    await output.write([await this.#firstLine(false)])
+    const unread: string[] = []
+    let objects = 0
+    const pageAfter = (next?: string) => this.#retries.get<Page>(withQuery('/v1/set-aside', { next }))
+    for await (const page of pagesOf(pageAfter)) {
+      await output.write(page.objects)
+      objects += page.objects.length
+      unread.push(...page.unread)
+    }
+    const doubts = unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]
+    await output.write([{ end: true, objects, ...(doubts.length > 0 && { incomplete: true }) }])
+    return { objects, silent: [], unread, doubts }
+  }
+
   /** An import needs the source's revisions before it stores the first ordered object. */
   async #firstLine(hasOrdered: boolean): Promise<object> {
     const at = new Date(wallMs()).toISOString()

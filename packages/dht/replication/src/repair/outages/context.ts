@@ -6,7 +6,7 @@ import type { InheritanceInit } from '../inheritance.ts'
 
 export interface OutageContext {
   readonly self: NodeId
-  readonly options: PeerRules & Pick<ReplicationOptions, 'quorum' | 'outageMs'>
+  readonly options: PeerRules & Pick<ReplicationOptions, 'quorum' | 'outageMs' | 'graceMs'>
   readonly standings: InheritanceInit['standings'] & Pick<Standings, 'largerQuorum'>
   readonly tenures: Tenures
   /** This node's (N, R, W), or the network's if that has a larger N. */

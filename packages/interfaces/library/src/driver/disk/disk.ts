@@ -28,6 +28,7 @@ import { loadDebts } from './debts.ts'
 import { list, markOf, noteN } from './disk-index.ts'
 import { isDamage, noteChange, readNote, tryWrite, writeNote } from './notes.ts'
 import { perStorage } from './per-storage.ts'
+import { asideChange } from './set-aside.ts'
 import { diskSources } from './sources.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
@@ -123,12 +124,12 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   const { key, index, forgotten } = change
   // Undefined if the change does not replace the record: a record is only written together with its index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
-  if (record === undefined) return storage.write(changesOf(change))
+  if (record === undefined) return storage.write(changesOf(storage, change))
   // If the cached copy has no code, the disk need not be read to learn which sources it uses.
   const usedBefore = () =>
     before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key)
   return diskSources(storage).write(key, record, usedBefore, (stored) =>
-    changesOf(stored === record ? change : { ...change, record: stored })
+    changesOf(storage, stored === record ? change : { ...change, record: stored })
   )
 }
 
@@ -146,7 +147,7 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   }
 }
 
-function changesOf(change: Store): Change[] {
+function changesOf(storage: Storage, change: Store): Change[] {
   // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
   const { key, record, local, hints, unhints, index, unindex, schedule, unschedule, forgotten, epoch } =
     change
@@ -166,6 +167,7 @@ function changesOf(change: Store): Change[] {
     changes.push({ space: 'local', key: name, value: local ?? null })
   for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: NOTHING })
   for (const home of unhints) changes.push({ space: 'hint', key: hintKey(home, key), value: null })
+  if (change.aside !== undefined) changes.push(asideChange(storage, key, change.aside))
   if (epoch !== undefined) changes.push(noteChange(EPOCH, fourBytes(epoch)))
   return changes
 }
