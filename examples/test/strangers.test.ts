@@ -40,7 +40,7 @@ test('a stranger’s password object stays beside the real one, and can block it
   assert.deepEqual(await answersTo('sesame'), [null, 'the map'])
   assert.deepEqual(await answersTo('mine'), ['a fake', null])
   await assert.rejects(maker.put('k', { value: { password: 'sesame', secret: 'new' }, update: true }), {
-    code: 'REFUSED'
+    code: 'CONFLICT'
   })
 })
 

@@ -76,14 +76,12 @@ export function keysRoutes(node: HalleyNode): Route[] {
     ),
     jsonRoute('GET', '/v1/ordered', ORDERED_KEYS, ({ query }) => list(node.ordered, query)),
     jsonRoute('GET', `${ORDERED_PATH}/rows`, ROWS, async ({ call, query }) => {
+      const withTypes = takesTypes(call)
       const limit = query.limit === undefined ? undefined : Number(query.limit)
       const key = readKey(call)
       const range = { ...query, reverse: readFlag(query, 'reverse'), limit }
       const { rows, ...page } = await node.ordered.rows(key, range)
-      return {
-        rows: rows.map((row) => ({ key: row.key, value: jsonOfValueIn(row, takesTypes(call)) })),
-        ...page
-      }
+      return { rows: rows.map((row) => ({ key: row.key, value: jsonOfValueIn(row, withTypes) })), ...page }
     })
   ]
 }

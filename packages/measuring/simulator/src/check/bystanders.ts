@@ -6,7 +6,7 @@
 // 2. A merge takes no timer from an outranked rival.
 // 3. Puts that are refused do not use up their object's budget.
 // 4. A dry run stores nothing.
-import { type Dot, decodeValue, type Key, type ObjectRecord, outrankedIn, type Sibling } from '@halley/model'
+import { type Dot, decodeValue, type Key, type ObjectRecord, type Sibling } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { programOf, REHEARSED, TICKING } from '../world/programs.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
@@ -50,10 +50,9 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     if (success === undefined || dot === undefined) continue
     puts.set(`${request.key} ${tagOf(request)}`, dot)
     const seen = request.context ?? (request.op === 'delete' ? success.context : {})
-    // An update does not reach an outranked rival, even if its client has seen that.
+    // An update leaves rivals and siblings alone unless it resolves them, even if its client has seen them.
     const { record } = stores.find((one) => one.key === request.key && holds(one.record, dot)) ?? {}
-    const rivals = record?.siblings.filter(({ born }) => outrankedIn(record).has(born)) ?? []
-    const left = request.op === 'put' ? rivals.flatMap(({ state }) => tagsIn(state)) : []
+    const left = request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
     writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
   // A put that two coordinators have carried out has a second version, which its client does not know.
