@@ -106,6 +106,13 @@ it('a merged lifetime yields only to a later change by the side that it came fro
   assert.deepEqual([endWith(short), endWith(long)], [30, 10])
 })
 
+it('a merged timer outlives a clearing that has missed one of its settings, and no other', () => {
+  const [early, late] = [RENEWED, write(FIRST, 3, { timers: [timer(3)] })]
+  const cleared = (record: ObjectRecord, by: number) => write(record, by, { timers: undefined } as never)
+  const afterMergeWith = (other: ObjectRecord) => met(write(merge(early, other), 4, {}), cleared(early, 5))
+  assert.deepEqual([afterMergeWith(late), afterMergeWith(cleared(FIRST, 3))], [['x 2'], ['x']])
+})
+
 it('a second change of the quorum beats the first', () => {
   const first = write(FIRST, 1, { quorum: { n: 4, r: 2, w: 2 } })
   const second = write(first, 2, { quorum: { n: 5, r: 3, w: 3 } })

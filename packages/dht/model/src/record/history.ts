@@ -241,10 +241,13 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
     return ordered.slice(0, CONCURRENT_CHANGES)
   }
   const timers = namesToKeep([version, own, ...all]).map((name): TimerHistory => {
-    const set = changes(
-      (history) => timerHistoryOf(history, name).set,
-      (source) => timerNamed(source, name)?.due === timerNamed(version, name)?.due
-    )
+    const setOf = (history: History): Changes => timerHistoryOf(history, name).set
+    const timer = timerNamed(version, name)
+    // A clearing that has lost is left out, so all changes of a timer that exists have set it.
+    const isClearing = (change: Dot, at: number): boolean =>
+      at > 0 && sources.some((one) => !timerNamed(one, name) && includesDot(setOf(historyOf(one)), change))
+    const latest = changes(setOf, (source) => timerNamed(source, name)?.due === timer?.due)
+    const set = timer === undefined ? latest : latest.filter((change, at) => !isClearing(change, at))
     const before = timerHistoryOf(own, name)
     return isCurrent(before.set, set) ? { ...before, set } : { name, set }
   })

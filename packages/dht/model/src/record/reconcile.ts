@@ -45,7 +45,7 @@ import { followingOwnership, latestOwnership, OWNED_MARK, titleOf } from './owne
 import { digestOfRequests, type Sibling } from './record.ts'
 import type { Timer } from './timer.ts'
 import { awaitedCodeOf } from './upgrade-failure.ts'
-import { type Dot, sameDot } from './version.ts'
+import { type Dot, includesDot, sameDot } from './version.ts'
 
 type Versions = readonly Sibling[]
 
@@ -148,7 +148,13 @@ function timerAmong(versions: Versions, name: string): MergedTimer {
   const merged = (from: Versions) => mergeTimers(from.flatMap(timersOf).filter((one) => one.name === name))[0]
   // A side may have set the timer again before it ran.
   const skipped = versions.filter((other) => furthest.every((version) => hasSkipped(version, other)))
-  return { name, current, furthest, timer: merged(furthest) ?? merged(skipped) }
+  // A clearing may have seen only one of the settings that an earlier merge has joined.
+  const setOf = (history: History): Changes => timerHistoryOf(history, name).set
+  const latest = latestChanges(versions.map(historyOf), setOf)
+  const unseen = versions.filter(
+    (one) => !current.includes(one) && setOf(historyOf(one)).some((set) => includesDot(latest, set))
+  )
+  return { name, current, furthest, timer: merged(furthest) ?? merged(skipped) ?? merged(unseen) }
 }
 
 /** Whether a one-shot timer has run on the version without a write of `other`, where it is still to run. */

@@ -49,6 +49,7 @@ function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Vi
       const value = valueIn(version, part)
       if (allowed.includes(value) || (part === 'soon' && isPostponed(value, allowed, clocks.latest(at))))
         continue
+      if (isLeftByMerge(diary, part, value)) continue
       const message = `${node} holds ${nameOf(key, version.dot)}, whose "${part}" is ${value}, although it should be ${allowed.join(' or ')}`
       yield { check, message, at }
     }
@@ -58,6 +59,13 @@ function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Vi
 /** A merge gives a timer that has to run again a new time. */
 function isPostponed(due: Millis, allowed: readonly number[], now: Millis): boolean {
   return allowed.some((first) => first !== UNSET && first <= now && first < due)
+}
+
+/** A merge remembers only the earlier of two times. It holds for both, if a clearing has seen only that one. */
+function isLeftByMerge(diary: Diary, part: Part, value: number): boolean {
+  const isCleared = diary.notes.some((note) => note.part === part && note.value === UNSET && !note.isReplaced)
+  const isTimer = part === 'soon' || part === 'late'
+  return isTimer && isCleared && value !== UNSET && latestValues(diary, part).some((later) => value < later)
 }
 
 function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {
