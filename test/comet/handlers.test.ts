@@ -121,7 +121,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     assert.deepEqual(statesOf(network, key).slice(0, 2), Array(2).fill([{ n: 2 }]))
   })
 
-  it('of several versions each decides, and one null refuses all', async () => {
+  it('of several versions each decides, and one null fails the update', async () => {
     const verdicts = async (one: string, two: string) => {
       const key = await siblings(
         (name) => `name: '${name}', onUpdate (incoming) { return ${name === 'one' ? one : two} }`
@@ -133,7 +133,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     }
     assert.deepEqual(await verdicts('incoming', 'this'), ['ok', ['new', 'two']])
     assert.deepEqual(await verdicts('this', 'incoming'), ['ok', ['new', 'one']])
-    assert.deepEqual(await verdicts('incoming', 'null'), ['REFUSED', ['one', 'two']])
+    assert.deepEqual(await verdicts('incoming', 'null'), ['CONFLICT', ['one', 'two']])
   })
 
   it('that fails or refuses leaves the object and local byte for byte as they were, at every node', async () => {
