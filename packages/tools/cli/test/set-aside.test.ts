@@ -52,4 +52,6 @@ test('objects that were set aside can be exported, restored and dropped', async 
   assert.equal(await halley('repair', '--drop-set-aside'), 'dropped 70 objects')
   assert.doesNotMatch(await halley('health'), /set aside/)
   assert.equal((await node.get('k1')).value, 'old k1')
+  assert.match(await halley('export', file, '--set-aside'), /has set nothing aside/)
+  assert.match(await halley('import', file, '--if-absent', 'k3'), /imported 1 object/)
 })

@@ -66,7 +66,7 @@ test('nodes behind proxies form a ring, and find each other after a restart', {
     start(
       t,
       join(folder, name),
-      ['--placement', 'ring', '--n', '2', ...flags[name], ...more],
+      ['--placement', 'ring', '--n', '2', '--insecure', ...flags[name], ...more],
       certificate.cert
     )
 

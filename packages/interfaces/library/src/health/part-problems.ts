@@ -20,7 +20,7 @@ export const STOPPING: Finding = {
 }
 
 const UNCONFIRMED =
-  'this node has set aside old objects that no other home has: they were deleted while it was away, or these are their last copies'
+  'this node has set aside old copies that no other home confirms: their objects were deleted while it was away, and perhaps created again, or these are the last copies'
 
 const SAVE_OR_DROP =
   'Save them with "halley export FILE --set-aside" at this node, and restore those that you want with "halley import FILE --if-absent [KEY…]". Then drop them with "halley repair --drop-set-aside"'

@@ -75,6 +75,9 @@ async function exportTo(
     const found = options.setAside
       ? await collector.collectSetAside(output)
       : await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
+    // After a drop, the file of an earlier export may have the only copies.
+    if (options.setAside && found.objects === 0)
+      throw new CliError('NOT_FOUND', 'this node has set nothing aside, so no file was written')
     return { ...found, aside: await output.finish(found.doubts.length === 0) }
   } catch (error) {
     const canResume = await output?.abandon()
