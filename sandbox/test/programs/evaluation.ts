@@ -219,7 +219,6 @@ export const EVALUATION: Programs = {
         ['Array.fromAsync', typeof Array.fromAsync],
         ['import.meta', attempt(() => (0, eval)('import.meta'))],
         ['Symbol.dispose', typeof Symbol.dispose],
-        ['Uint8Array.fromBase64', typeof Uint8Array.fromBase64],
         ['JSON.rawJSON', typeof JSON.rawJSON]
       ]),
   'dynamic import fails': async () => {

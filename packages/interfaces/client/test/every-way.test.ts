@@ -24,6 +24,8 @@ const CODE = `export default {
 
 interface Asked {
   readonly method: 'get' | 'watch' | 'put' | 'set' | 'deploy' | 'delete'
+  /** The state that an earlier watch has left at the node. A watch may begin with it, until the homes' notices arrive. */
+  readonly after?: Value
   readonly options?: {
     readonly value?: Value
     readonly code?: string
@@ -48,7 +50,7 @@ const STEPS: readonly (readonly [Asked, Value | typeof USER | undefined])[] = [
   [{ method: 'get' }, USER],
   [{ method: 'get', options: { payload: 'counts' } }, USER],
   [{ method: 'get', options: { wait: '1m' } }, USER],
-  [{ method: 'watch' }, USER],
+  [{ method: 'watch', after: 2 }, USER],
   [{ method: 'put', options: { value: {}, update: true } }, USER],
   [{ method: 'put', options: { value: {}, update: true, ifMatch: '*' } }, USER],
   [{ method: 'set', options: { value: {}, update: true } }, USER],
@@ -67,7 +69,8 @@ function byMethods(target: object, sign?: (key: string, asked: Asked) => Promise
     const { method } = asked
     const options = { ...asked.options, ...(await sign?.(key, asked)) }
     if (method === 'watch')
-      for await (const { value, error } of methods.watch(key, options)) return error ?? value
+      for await (const { value, error } of methods.watch(key, options))
+        if (error !== undefined || value !== asked.after) return error ?? value
     const { value, ...others } = options
     return (await (method === 'set' ? methods.set(key, value, others) : methods[method](key, options))).value
   }
@@ -97,11 +100,13 @@ function byHttp(url: string, sign: (key: string, asked: Asked) => Promise<{ proo
       ...(hasBody && { body: JSON.stringify(body) })
     })
     let text = ''
+    let state: string | undefined
     for await (const piece of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
       text += piece
-      if (/^data: .*\n/m.test(text)) break
+      state = text.match(/(?<=^data: ).*(?=\n)/gm)?.find((data) => !data.includes(`"value":${asked.after},`))
+      if (state !== undefined) break
     }
-    const { value, error } = JSON.parse(/^data: (.*)/m.exec(text)?.[1] ?? text)
+    const { value, error } = JSON.parse(state ?? text)
     return error ?? value
   }
 }
