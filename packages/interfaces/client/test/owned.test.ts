@@ -146,6 +146,8 @@ test('wrong keys, options and values are refused with their cause', async (t) =>
     await assert.rejects(front.node.owned.read(wrong), { code: 'KEY_INVALID' })
   }
   await assert.rejects(owner.put(key, 1, { ttl: '1h' } as object), /no option "ttl"/)
+  await assert.rejects(owner.put(key, 1, { secert: 'x' } as object), /nearest one is "secret"/)
+  await assert.rejects(owner.share(key, { writers: [] }, { singal: 1 } as object), /nearest one is "signal"/)
   await assert.rejects(owner.put(key, 1, { secret: undefined } as object), { code: 'SECRET_INVALID' })
   await assert.rejects(owner.put(key, 'é'.repeat(40_000)), { code: 'VALUE_TOO_LARGE' })
   await assert.rejects(owner.share(key, { writers: ['bob'] }), { code: 'REQUEST_INVALID' })

@@ -49,6 +49,8 @@ test('each method of a node and of a client refuses an option that it lacks', as
     await refused(() => store.get('a', { r: 3 } as never), 'r')
     await refused(() => store.watch('a', { ownCopy: true } as never).next(), 'ownCopy')
     await refused(() => store.delete('a', { ifMtch: 'old' } as never), 'ifMtch')
+    await refused(() => store.workflow('a', 'b').cancel('why', { forse: true } as never), 'forse')
+    await refused(() => store.workflow('a', 'b').resume({ retri: true } as never), 'retri')
   }
   await refused(() => client.update('a', () => 1, { tll: '1m' } as never), 'tll')
   await refused(() => client.object('a', 'b', { jwt: 'text' } as never), 'jwt')
@@ -66,6 +68,10 @@ test('the methods for classes and for operators refuse an option that they lack'
     [() => classes.remove('a', { forse: true } as never), 'force'],
     [() => classes.rollback('a', 1, { owner: 'key' } as never), 'ownerKey'],
     [() => classes.instances('a', { outdate: true } as never), 'outdated'],
+    [() => classes.join('a', 'b', { visitor: true } as never, () => {}), 'isVisitor'],
+    [() => node.owned.read('a/b', { everyhome: true } as never), 'everyHome'],
+    [() => node.owned.write('a/b', [], { adress: '::1' } as never), 'address'],
+    [() => node.owned.watch('a/b', { singal: null } as never), 'signal'],
     [() => releases.add({ class: [] } as never), 'classes'],
     [() => node.keys({ prefx: 'a' } as never), 'prefix'],
     [() => node.inspect('a', { ownerkey: 'key' } as never), 'ownerKey'],

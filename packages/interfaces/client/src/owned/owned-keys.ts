@@ -216,9 +216,11 @@ export class OwnedKeys {
   share(
     key: string,
     changes: RuleChanges,
-    { signal }: Pick<OwnedWatchOptions, 'signal'> = {}
+    options: Pick<OwnedWatchOptions, 'signal'> = {}
   ): Promise<OwnedWrite> {
     return this.#inTurn(key, async () => {
+      refuseUnknown('share', options, { signal: true })
+      const { signal } = options
       // Bans that do not fit into one set of rules take several.
       const applied = new Set<string>()
       let isComplete = true
@@ -387,9 +389,8 @@ async function prepare(
   checkKey(key)
   if (ownerOf(String(key)) === undefined)
     throw new HalleyError('KEY_INVALID', 'an owned key is the id of its owner, a slash, and a name')
-  const [unknown] = Object.keys(options).filter((name) => !['secret', 'signal', ...allowed].includes(name))
-  if (unknown !== undefined)
-    throw new HalleyError('REQUEST_INVALID', `this request for an owned key has no option "${unknown}"`)
+  const known = Object.fromEntries(['secret', 'signal', ...allowed].map((name) => [name, true]))
+  refuseUnknown('this request for an owned key', options, known)
   // A secret that is missing by mistake must not publish the value.
   return 'secret' in options ? Cipher.of(options.secret as string) : undefined
 }

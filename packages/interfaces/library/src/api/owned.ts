@@ -2,7 +2,7 @@
 // user's secrets, so they are left to packages/interfaces/client/src/owned.
 
 import type { Asked, Client, Counters, OwnedEntries, OwnedOptions } from '@halley/local-client'
-import { checked, errorOf, HalleyError } from '@halley/local-client'
+import { checked, errorOf, HalleyError, refuseUnknown } from '@halley/local-client'
 import {
   type ClientRequest,
   decodeEntries,
@@ -15,6 +15,9 @@ import {
   parseKey,
   type SignedEntry
 } from '@halley/model'
+import type { OptionNames } from '@halley/model/spelling'
+
+const OPTIONS: OptionNames<OwnedOptions> = { address: true, signal: true }
 
 export function ownedEntries(
   node: Asked,
@@ -35,14 +38,20 @@ export function ownedEntries(
     return (state && decodeEntries(request.key, state)) ?? []
   }
   return {
-    read: async (key, options = {}) =>
-      ask({ op: 'get', key: keyOf(key), ...(options.everyHome && { everyHome: true }) }, options),
+    read: async (key, options = {}) => {
+      refuseUnknown('owned.read', options, { ...OPTIONS, everyHome: true })
+      return ask({ op: 'get', key: keyOf(key), ...(options.everyHome && { everyHome: true }) }, options)
+    },
     write: async (key, entries, options = {}) => {
+      refuseUnknown('owned.write', options, OPTIONS)
       const value = checked(() => encodeValue(entries, 'the entries', PLAIN_VALUE_BYTES))
       return ask({ op: 'put', key: keyOf(key), value }, options)
     },
-    watch: (key, { address, signal } = {}) =>
-      client.watch(keyOf(key), { ...(address && { address }), ...(signal && { signal }) })
+    watch: (key, options = {}) => {
+      refuseUnknown('owned.watch', options, OPTIONS)
+      const { address, signal } = options
+      return client.watch(keyOf(key), { ...(address && { address }), ...(signal && { signal }) })
+    }
   }
 }
 

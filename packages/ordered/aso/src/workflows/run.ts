@@ -3,6 +3,7 @@
 // The journal records the run's inputs, each as an entry. Cleanup is code that continues after a cancellation.
 import { retry } from '@halley/clock'
 import { backoffMs } from '@halley/model/retries'
+import { type OptionNames, unknownOption } from '@halley/model/spelling'
 import { ORIGIN, type Remote, type Watched } from '../remote.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: stands for any async function
@@ -194,7 +195,7 @@ export interface RunMethods {
 }
 
 export interface RunParts {
-  /** Makes the error with which `result` rejects. */
+  /** Makes the errors that arise on this side, such as the one with which `result` rejects. */
   error(error: EndingError): Error
   /** The signal that ends the instance's watches. */
   readonly signal?: AbortSignal | undefined
@@ -255,6 +256,11 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     return status.result
   }
 
+  function checkOptions<Options>(method: string, options: object, names: OptionNames<Options>): void {
+    const message = unknownOption(`run.${method}`, options, names)
+    if (message !== undefined) throw parts.error({ code: 'REQUEST_INVALID', message })
+  }
+
   const run = {
     start: (...args: unknown[]) => instance.start(...args),
     result,
@@ -262,11 +268,16 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     signal: async (name: string, value?: unknown) =>
       void (await known(() => instance.signal(name, value ?? null))),
     status: () => known(() => instance.status()),
-    cancel: async (reason?: string, options?: CancelRunOptions) =>
-      void (await known(() => instance.cancel(reason ?? '', { force: options?.force === true }))),
+    async cancel(reason?: string, options: CancelRunOptions = {}) {
+      checkOptions<CancelRunOptions>('cancel', options, { force: true })
+      await known(() => instance.cancel(reason ?? '', { force: options?.force === true }))
+    },
     watch,
     journal: () => wholeJournal(instance.journal),
-    resume: (options: ResumeOptions = {}) => instance.resume(options),
+    async resume(options: ResumeOptions = {}) {
+      checkOptions<ResumeOptions>('resume', options, { retry: true })
+      return instance.resume(options)
+    },
     [ORIGIN]: instance.status
   }
   return run as Run<W>

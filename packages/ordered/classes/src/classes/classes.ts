@@ -143,7 +143,8 @@ export class NodeClasses {
     this.#queries = new Queries(this.#parts, this.catalog, this.indexes, reads)
     this.api = {
       ...this.indexes.api,
-      join: this.rooms.join,
+      join: (name, id, options, listener) =>
+        this.rooms.join(name, id, checkedOptions('join', options), listener),
       connections: this.rooms.connections,
       deploy: async (name, options) => this.#deploy(name, checkedOptions('deploy', options)),
       tryUpgrade: async (name, options) => this.#tryUpgrade(name, checkedOptions('tryUpgrade', options)),

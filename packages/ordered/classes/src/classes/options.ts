@@ -1,10 +1,13 @@
 // The options of the methods of `node.classes`. If a misspelt `dryRun` were ignored, the class would be deployed.
 import { OWNERSHIP, refuseUnknown } from '@halley/local-client'
 import type { OptionNames } from '@halley/model/spelling'
+import type { JoinOptions } from '../rooms/api.ts'
 import type { RunsOptions } from '../workflows/listing.ts'
 import type { ClassOptions, InstancesOptions, TryUpgradeOptions } from './api.ts'
 
 const VERSION = { ...OWNERSHIP, code: true, percent: true } as const
+
+const CALLER = { address: true, user: true, jwt: true, actAs: true, proof: true, isVisitor: true } as const
 
 const METHODS = {
   deploy: { ...VERSION, dryRun: true } satisfies OptionNames<ClassOptions>,
@@ -15,6 +18,15 @@ const METHODS = {
   hold: { ...OWNERSHIP, isRenewal: true },
   remove: { ...OWNERSHIP, force: true },
   instances: { next: true, outdated: true } satisfies OptionNames<InstancesOptions>,
+  join: {
+    ...CALLER,
+    requestId: true,
+    args: true,
+    presence: true,
+    replaces: true,
+    waits: true,
+    meter: true
+  } satisfies OptionNames<JoinOptions>,
   runs: { state: true, limit: true, next: true } satisfies OptionNames<RunsOptions>
 }
 
