@@ -1,7 +1,7 @@
 // Exports: one node collects the objects of all.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { compareBits64, type IndexEntry, positionOf } from '@halley/model'
+import { compareBits64, encodeValue, type IndexEntry, PLAIN_VALUE_BYTES, positionOf } from '@halley/model'
 import { record, show } from '../../model/test/words.ts'
 import type { Collected } from '../src/effects.ts'
 import type { BackgroundParts } from '../src/parts.ts'
@@ -51,6 +51,22 @@ it('collect: the pages have each key once, however the nodes share them', () => 
   const pages = collectAll(homes)
   assert.ok(pages.length > 3)
   assert.deepEqual(pages.flatMap(({ objects }) => objects.map(({ key }) => key)).sort(), keys.sort())
+})
+
+it('collect: a page has no more than the largest record, also if many are read at once', () => {
+  const homes = new Homes('ABC', { exchangeEveryMs: 1_000_000 })
+  const keys = Array.from({ length: 12 }, (_, at) => `k${at}`)
+  const { context, siblings } = record('{b1} b1=x')
+  const state = encodeValue('x'.repeat(1_000_000), 'the state', PLAIN_VALUE_BYTES)
+  for (const key of keys)
+    homes.hold('B', key, { context, siblings: siblings.map((one) => ({ ...one, state })) })
+  homes.start()
+  const pages = collectAll(homes).map(({ objects }) => objects.map(({ key }) => key))
+  assert.deepEqual(
+    pages.map(({ length }) => length),
+    [8, 4]
+  )
+  assert.deepEqual(pages.flat().sort(), keys.sort())
 })
 
 it('collect: a node that does not answer is named', () => {

@@ -13,6 +13,7 @@ import {
   isEmptyRecord,
   isOwned,
   type Key,
+  LARGE_RECORD_BYTES,
   mergeToFit,
   type NodeId,
   type ObjectRecord,
@@ -27,7 +28,7 @@ import { listKeys } from './queries.ts'
 /** Keys that are read at the same time. */
 const CONCURRENCY = 16
 
-/** A page ends when its objects have more bytes than this. */
+/** No further key is read when the objects of a page have more bytes than this. */
 const PAGE_BYTES = 2 * 1024 * 1024
 
 interface FoundKey {
@@ -126,17 +127,23 @@ function readAll(
       readMerged(init, found, (record) => {
         pending--
         read[at] = { key: found.key, record }
-        bytes += record?.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0) ?? 0
+        bytes += bytesOf(record)
         advance()
       })
     }
     if (pending > 0 || isDone) return
     isDone = true
+    // The reads in flight may have added many large records. The next page reads those again.
+    while (bytes > LARGE_RECORD_BYTES && read.length > 1) bytes -= bytesOf(read.pop()?.record)
     const objects = read.flatMap(({ key, record }) => (record === undefined ? [] : { key, record }))
     const unread = read.filter(({ record }) => record === undefined).map(({ key }) => key)
     done(objects, unread)
   }
   advance()
+}
+
+function bytesOf(record: ObjectRecord | undefined): number {
+  return record?.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0) ?? 0
 }
 
 /** Reads one copy of each digest, and merges them. Undefined if one of them could not be read at any node that has it. */
