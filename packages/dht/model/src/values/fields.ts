@@ -1,8 +1,8 @@
 // Finds some fields in an encoded state without decoding it, by the heads of its CBOR items (cbor.ts explains them). Indexes use this: most calls do
 // not change the indexed fields, and comparing their bytes shows that cheaply.
 import { areSameRuns } from '../wire/bytes.ts'
-import { MAJOR } from './cbor.ts'
-import { decodeBoxed, type EncodedValue, type Value } from './value.ts'
+import { headOf, MAJOR } from './cbor.ts'
+import { decodeBoxed, type EncodedValue, encodeValue, type Value } from './value.ts'
 
 /** The start and the end of each field's value, in turn. Both are 0 for a field that is missing. */
 type Places = number[]
@@ -66,6 +66,25 @@ export class FieldReader {
     }
     return places
   }
+}
+
+/** The bytes of each field of a well-formed state. Undefined if it is not a plain object. */
+export function splitFields(state: EncodedValue): Map<string, EncodedValue> | undefined {
+  if ((state[0] as number) >> 5 !== MAJOR.map) return undefined
+  const fields = new Map<string, EncodedValue>()
+  for (let at = afterHead(state, 0); at < state.length;) {
+    const start = afterItem(state, at)
+    const name = decodeBoxed(state.subarray(at, start)) as string
+    at = afterItem(state, start)
+    fields.set(name, state.subarray(start, at))
+  }
+  return fields
+}
+
+/** The reverse of `splitFields`. */
+export function joinFields(fields: ReadonlyMap<string, EncodedValue>): EncodedValue {
+  const parts = [...fields].flatMap(([name, bytes]) => [encodeValue(name), bytes])
+  return new Uint8Array(Buffer.concat([headOf(MAJOR.map, fields.size), ...parts]))
 }
 
 function afterHead(bytes: Uint8Array, at: number): number {

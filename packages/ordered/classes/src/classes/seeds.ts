@@ -8,23 +8,33 @@ import { decodedRow, encodedRow } from '@halley/class-model'
 import { checked, type ExportedVersion, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
 import {
   bareKey,
+  besidesValue,
+  CBOR_TAG,
   conformedState,
   decodeValue,
+  type EncodedValue,
   type ExportedRow,
   encodeValue,
+  encodeValueOf,
   isClassName,
   isOrdered,
-  isPlainObject,
+  joinFields,
   type Key,
+  MAJOR,
   NO_ATTACHMENTS,
   PLAIN_VALUE_BYTES,
   parseStub,
   type RecordDeclaration,
   ROWS_TABLE,
+  readHead,
+  SIMPLE,
   sha256,
+  splitFields,
   stubOf,
   upgradedState,
-  type Value
+  type Value,
+  withinSize,
+  withLazyValue
 } from '@halley/model'
 import {
   type ClassFields,
@@ -51,7 +61,8 @@ export interface Admitted {
   readonly ownerProof?: string | undefined
 }
 
-type State = Record<string, Value>
+/** The fields stay encoded, because a megabyte may decode to more than a small heap holds. */
+type State = ReadonlyMap<string, EncodedValue>
 
 export class Seeds {
   readonly #parts: SourceParts
@@ -127,24 +138,25 @@ export class Seeds {
     // An onPut may insist on a signed-in caller, which an operator is not. The state from the constructor alone is used then.
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
-    const initial = decodeValue(created.state, 'the state', PLAIN_VALUE_BYTES) as State
-    const given = stateOf(name, seed.value as State, initial, fields)
+    const initial = splitFields(created.state) as State
+    const given = stateOf(name, splitFields(encodeValueOf(seed, 'the value')) as State, initial, fields)
 
     // A get with an empty array runs no method. It fails if the state is too large for the class.
-    const state = checked(() => encodeValue(given, 'the value', PLAIN_VALUE_BYTES))
+    const state = checked(() => withinSize(joinFields(given), 'the value', PLAIN_VALUE_BYTES))
     const loaded = await run({ event: 'get', state, payload: encodeValue([]) })
     if (!loaded.ok) throw errorOf(loaded.failure)
 
     const { handlers, timers, declaration } = created
-    const value = declaration ? checked(() => withCrdtFields(declaration, state, record.ordered, now)) : given
+    const value = declaration ? checked(() => withCrdtFields(declaration, state, record.ordered, now)) : state
     const first = firstTimers({ source: stubOf(target), handlers }, timers, {
       key,
       now,
       options: OBJECTS_DEFAULTS
     })
     const rows = rowsOf(created)
+    const others = { ...first, ...besidesValue(seed), code: stubOf(target), handlers }
     return {
-      versions: [{ ...first, ...seed, value, code: stubOf(target), handlers }],
+      versions: [withLazyValue(value, 'the value', others)],
       ...(rows.length > 0 && { rows })
     }
   }
@@ -156,9 +168,9 @@ function withCrdtFields(
   state: Uint8Array,
   ordered: boolean,
   now: number
-): Value {
+): EncodedValue {
   const plain = conformedState(declaration, state)
-  return decodeValue(ordered ? plain : upgradedState(declaration, { state, writtenAt: now }, false, plain))
+  return ordered ? plain : upgradedState(declaration, { state, writtenAt: now }, false, plain)
 }
 
 function isHandWritten({ owner }: ExportedVersion): boolean {
@@ -167,7 +179,8 @@ function isHandWritten({ owner }: ExportedVersion): boolean {
 
 /** `halley undo` replaces an instance by this before it deletes it, so that onDelete does not run. */
 function isPlaceholder(version: ExportedVersion): boolean {
-  return version.code === undefined && version.expiresAt !== undefined && version.value === null
+  const isPlain = version.code === undefined && version.expiresAt !== undefined
+  return isPlain && encodeValueOf(version, 'the value')[0] === SIMPLE.null
 }
 
 /** @throws HalleyError unless the version is an instance that can work, a seed of one, or another object from an export */
@@ -183,7 +196,7 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
         ? `the instances of the class ${name} are ordered; add "ordered": true`
         : `the instances of the class ${name} are always-writable; leave out "ordered"`
     )
-  if (!isPlainObject(version.value))
+  if (formOf(encodeValueOf(version, 'the value')) !== 'an object')
     throw new HalleyError('VALUE_INVALID', `the value of an instance of ${name} is an object with its fields`)
   if (stub !== undefined && !version.handlers?.includes('onGet'))
     throw invalidRequest('the "handlers" of an instance have to be as in an export')
@@ -198,9 +211,9 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
 
 /** The initial state with the given values. A private field may be given without its `#`. @throws HalleyError VALUE_INVALID */
 function stateOf(name: string, given: State, initial: State, fields: ClassFields): State {
-  const known = [...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...Object.keys(initial)])]
-  const renamed = new Map(renamedFields(Object.keys(given), known))
-  const entries = Object.entries(given).map(([written, value]): [string, Value] => {
+  const known = [...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...initial.keys()])]
+  const renamed = new Map(renamedFields([...given.keys()], known))
+  const entries = [...given].map(([written, value]): [string, EncodedValue] => {
     const field = renamed.get(written) ?? written
     // An unknown field may be misspelt, and it would hide a method of that name.
     if (!known.includes(field))
@@ -208,22 +221,33 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
         'VALUE_INVALID',
         `the class ${name} has no field ${JSON.stringify(written)}; its fields are ${known.join(', ') || 'none'}`
       )
-    const form = formOf(initial[field])
+    const form = formOf(initial.get(field))
     if (form !== undefined && formOf(value) !== form)
       throw new HalleyError('VALUE_INVALID', `the field ${field} of ${name} holds ${form}`)
     return [field, value]
   })
-  const state = { ...initial, ...Object.fromEntries(entries) }
-  const missing = fields.valued.find((field) => !Object.hasOwn(state, field))
+  const state = new Map([...initial, ...entries])
+  const missing = fields.valued.find((field) => !state.has(field))
   if (fields.failure === undefined || missing === undefined) return state
   throw new HalleyError('VALUE_INVALID', `the field ${missing} needs a value, because ${fields.failure}`)
 }
 
 /** The kind of a value, in words. Undefined for null, which says nothing about the type. On another kind, methods would throw, or add 1 to "5". */
-function formOf(value: Value | undefined): string | undefined {
-  if (value === undefined || value === null) return undefined
+function formOf(bytes: EncodedValue | undefined): string | undefined {
+  const value = bytes === undefined ? null : withoutContent(bytes)
+  if (value === null) return undefined
   if (typeof value !== 'object') return `a ${typeof value}`
   return FORMS.find(([type]) => value instanceof type)?.[1] ?? 'an object'
+}
+
+/** The value, or an empty one of its kind if it has parts. */
+function withoutContent(bytes: EncodedValue): Value {
+  const { major, argument } = readHead(bytes, 0)
+  if (major === MAJOR.array) return []
+  if (major === MAJOR.map) return {}
+  if (major === MAJOR.tag && argument === CBOR_TAG.map) return new Map()
+  if (major === MAJOR.tag && argument === CBOR_TAG.set) return new Set()
+  return decodeValue(bytes)
 }
 
 const FORMS: readonly (readonly [abstract new (...args: never[]) => object, string])[] = [
