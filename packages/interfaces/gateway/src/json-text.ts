@@ -9,13 +9,28 @@ const PLACEHOLDER = randomUUID()
 /** The texts of the body that is being written, in order. */
 let texts: string[] | undefined
 
-export class JsonText implements WrittenJson {
-  readonly text: string
-  readonly values: number
+/** A thousand results may arrive together, before the first is sent. So many characters of them stay on the heap. */
+const KEPT_CHARACTERS = 16 * 1024 * 1024
 
-  constructor({ text, values }: WrittenJson) {
-    this.text = text
+/** The characters of all texts in this iteration of the event loop. */
+let characters = 0
+
+export class JsonText implements WrittenJson {
+  readonly values: number
+  readonly length: number
+  readonly #text: string | (() => string)
+
+  /** @param writeAgain gives the text, if there was no room to keep it */
+  constructor({ text, values }: WrittenJson, writeAgain?: () => string) {
+    if (characters === 0) setImmediate(() => (characters = 0))
+    characters += text.length
+    this.#text = writeAgain !== undefined && characters > KEPT_CHARACTERS ? writeAgain : text
     this.values = values
+    this.length = text.length
+  }
+
+  get text(): string {
+    return typeof this.#text === 'string' ? this.#text : this.#text()
   }
 
   toJSON(): unknown {

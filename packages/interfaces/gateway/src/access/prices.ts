@@ -39,7 +39,7 @@ export function priceOfInput({ about, body, query }: Call, values: number): numb
 export function priceOfOutput(json: unknown): number {
   if (typeof json === 'string') return VALUE_OUT_MS + json.length * BYTE_MS
   if (typeof json !== 'object' || json === null) return VALUE_OUT_MS
-  if (json instanceof JsonText) return json.values * VALUE_OUT_MS + json.text.length * BYTE_MS
+  if (json instanceof JsonText) return json.values * VALUE_OUT_MS + json.length * BYTE_MS
   let price = VALUE_OUT_MS
   for (const part of Array.isArray(json) ? json : Object.values(json)) price += priceOfOutput(part)
   return price

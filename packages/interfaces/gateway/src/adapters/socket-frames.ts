@@ -25,6 +25,9 @@ const PROGRESS_MS = 500
 /** A piece of ASCII takes a second at 64 kbit/s. */
 const PIECE_CHARACTERS = 8_192
 
+/** More answers do not wait for the end of the iteration. As text they are on the heap, and as frames not. */
+const QUEUED_CHARACTERS = 1024 * 1024
+
 /** The longest header of a frame below 64 KiB. */
 const HEAD_BYTES = 4
 
@@ -73,11 +76,12 @@ export class Outbox {
   }
 
   send(answer: object): void {
-    this.sendText(stringify(answer))
+    if (this.isOpen) this.sendText(stringify(answer))
   }
 
   /** @param text an answer as JSON */
   sendText(text: string): void {
+    if (this.#queuedCharacters > QUEUED_CHARACTERS) this.#flush()
     if (!this.isOpen) return
     if (this.#queued.push(text) === 1) setImmediate(() => this.#flush())
     this.#queuedCharacters += text.length

@@ -4,6 +4,7 @@
 import {
   DECODER,
   decodeResult,
+  type EncodedValue,
   encodedToJson,
   PLAIN_VALUE_BYTES,
   type ResultDecoder,
@@ -11,7 +12,8 @@ import {
   toPlainJson,
   unreadBytesOf,
   type Value,
-  type WithValue
+  type WithValue,
+  type WrittenJson
 } from '@halley/model'
 import type { Call } from '../call.ts'
 import { JsonText } from '../json-text.ts'
@@ -36,9 +38,13 @@ const writePlain: JsonWriter = (value) => (value instanceof JsonText ? value : t
 /** The JSON of a version's or a row's value, which is not decoded if it is lazy. */
 export function jsonOfValueIn(holder: WithValue, withTypes: boolean): unknown {
   const bytes = unreadBytesOf(holder)
-  const written = bytes && encodedToJson(bytes, withTypes)
-  if (written !== undefined) return new JsonText(written)
-  return withTypes ? toJson(holder.value) : toPlainJson(holder.value)
+  const text = bytes && jsonTextOf(bytes, withTypes)
+  return text ?? (withTypes ? toJson(holder.value) : toPlainJson(holder.value))
+}
+
+function jsonTextOf(bytes: EncodedValue, withTypes: boolean): JsonText | undefined {
+  const written = encodedToJson(bytes, withTypes)
+  return written && new JsonText(written, () => (encodedToJson(bytes, withTypes) as WrittenJson).text)
 }
 
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
@@ -59,8 +65,8 @@ const [decodeTyped, decodePlain] = [true, false].map(
   (withTypes): ResultDecoder =>
     (bytes, what) => {
       const isLarge = bytes.length > SMALL_RESULT_BYTES && bytes.length <= PLAIN_VALUE_BYTES
-      const written = isLarge ? encodedToJson(bytes, withTypes) : undefined
-      return written === undefined ? decodeResult(bytes, what) : (new JsonText(written) as unknown as Value)
+      const text = isLarge ? jsonTextOf(bytes, withTypes) : undefined
+      return text === undefined ? decodeResult(bytes, what) : (text as unknown as Value)
     }
 ) as [ResultDecoder, ResultDecoder]
 
