@@ -1,5 +1,6 @@
 // @halley/clock/files: reads a file whole, up to a limit. A name may lead to a log, a device or an
 // endless pipe by mistake. It is an entry of its own, because browsers load the rest of the package.
+import { constants } from 'node:buffer'
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { getHeapStatistics } from 'node:v8'
@@ -60,3 +61,19 @@ export const CONTENT_HEAP_BYTES = Math.floor(getHeapStatistics().heap_size_limit
 /** Follows the name of a file that needs more. */
 export const NEEDS_HEAP =
   'does not fit into memory; give Node.js a larger heap, with NODE_OPTIONS=--max-old-space-size=MEGABYTES'
+
+/**
+ * The text of a file that is about to be parsed. By default, the limit is that of a string.
+ * @param heapBytesOf estimates what parsing takes
+ * @throws RangeError if the file is too large for the limit or the heap, or an error of the file system
+ */
+export async function readForParsing(
+  path: string,
+  heapBytesOf: (text: string) => number,
+  maxBytes = constants.MAX_STRING_LENGTH
+): Promise<string> {
+  const bytes = await readWhole(path, maxBytes)
+  const text = bytes.length > CONTENT_HEAP_BYTES ? undefined : String(bytes)
+  if (text === undefined || heapBytesOf(text) > CONTENT_HEAP_BYTES) throw new RangeError(`it ${NEEDS_HEAP}`)
+  return text
+}

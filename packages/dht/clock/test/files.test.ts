@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { FileTooLarge, readWhole, readWholeSync } from '../src/files.ts'
+import { CONTENT_HEAP_BYTES, FileTooLarge, readForParsing, readWhole, readWholeSync } from '../src/files.ts'
 
 for (const read of [readWhole, readWholeSync]) {
   test(`${read.name} reads a file up to the limit, and refuses a larger one`, async (t) => {
@@ -21,3 +21,13 @@ for (const read of [readWhole, readWholeSync]) {
     await assert.rejects(async () => read('/dev/zero', 100_000), FileTooLarge)
   })
 }
+
+test('readForParsing refuses a text that would take too much of the heap', async (t) => {
+  const file = join(temporaryFolder(t), 'file')
+  writeFileSync(file, 'four')
+  assert.equal(await readForParsing(file, () => CONTENT_HEAP_BYTES), 'four')
+  await assert.rejects(
+    readForParsing(file, () => CONTENT_HEAP_BYTES + 1),
+    /does not fit into memory/
+  )
+})

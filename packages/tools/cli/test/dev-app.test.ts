@@ -104,6 +104,8 @@ test('dev serves a page alone, at its base and with its headers', async (t) => {
   assert.match(await (await page(reloader!)).text(), /location\.reload/)
   assert.match(await (await page('/game/page.js')).text(), /"started"\)/)
   assert.equal((await page('/_headers')).status, 404)
+  await save('film.mp4', ' '.repeat(26 * 1024 * 1024))
+  assert.match(await (await page('/film.mp4')).text(), /film.mp4 is too large/)
   await save('_headers', '/page.js\n  X-Edition: 2')
   assert.equal((await page('/game/page.js')).headers.get('x-edition'), '2')
 })

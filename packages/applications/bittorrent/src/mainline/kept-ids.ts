@@ -2,8 +2,9 @@
 // There is one file of 20 bytes for IPv4 and one for IPv6. If a file cannot be written, the node works anyway, and the next start has a new
 // id.
 import { randomBytes } from 'node:crypto'
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readWholeSync } from '@halley/clock/files'
 import { type Family, familyOf, isLocal, isUnicast } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { ID_BYTES, isIdOf, makeNodeId } from './node-id.ts'
@@ -37,7 +38,7 @@ export function keepId(family: Family, id: Uint8Array, { folder, counts }: IdSto
 
 function readId(family: Family, { folder }: IdStore): Buffer | undefined {
   try {
-    return folder === undefined ? undefined : readFileSync(fileOf(folder, family))
+    return folder === undefined ? undefined : readWholeSync(fileOf(folder, family), ID_BYTES)
   } catch {
     return undefined
   }

@@ -7,8 +7,9 @@
 // The settings, the secret and a deployed tracker object are in one shared map, which also names the current edition of each list. A list loads that edition in `follow`.
 // A watch reports changes only after a delay, so `recentKeys` has the keys that any gateway has changed in the last hour.
 import { randomBytes } from 'node:crypto'
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readWholeSync } from '@halley/clock/files'
 import type { TrackerCode } from '../choice/tracker-object.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
@@ -211,7 +212,7 @@ export class Policy implements Rules {
 
   #restore(): void {
     try {
-      if (this.#file !== undefined) this.#map.merge(JSON.parse(readFileSync(this.#file, 'utf8')))
+      if (this.#file !== undefined) this.#map.merge(JSON.parse(String(readWholeSync(this.#file))))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#options.counts.add('policyFailures')
     }

@@ -2,8 +2,9 @@
 // do: the node need not hold every shard, and cannot tell a shard that it lacks from one that was never written.
 //
 // The file NAME-INDEX has the id of the edition, a line feed, and the shard.
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readWhole } from '@halley/clock/files'
 import { Serial } from '../shared-map.ts'
 
 export class SavedShards {
@@ -24,7 +25,7 @@ export class SavedShards {
   async read(edition: string, index: number): Promise<Buffer | undefined> {
     const head = headOf(edition)
     try {
-      const bytes = await readFile(this.#fileOf(index))
+      const bytes = await readWhole(this.#fileOf(index))
       return head.equals(bytes.subarray(0, head.length)) ? bytes.subarray(head.length) : undefined
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#onFailure()

@@ -17,9 +17,10 @@
 // Alternatives that do not work: a file with the process id is wrong after `kill -9` and in containers. An abstract socket exists only on
 // Linux, and is not seen in other network namespaces.
 
-import { readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, hostname } from 'node:os'
 import { join } from 'node:path'
+import { readWholeSync } from '@halley/clock/files'
 import type { RootDatabase } from 'lmdb'
 import { messageOf, StorageError } from '../errors.ts'
 import { type Lmdb, loadLmdb } from '../lmdb/library.ts'
@@ -160,7 +161,7 @@ function forgetHolder(folder: string): void {
 /** Where the process that holds the folder runs, if that is another container or machine. */
 function elsewhere(folder: string, pid: number): string | undefined {
   try {
-    const holder = JSON.parse(readFileSync(join(folder, HOLDER_FILE), 'utf8')) as Partial<Holder>
+    const holder = JSON.parse(String(readWholeSync(join(folder, HOLDER_FILE)))) as Partial<Holder>
     const isElsewhere = holder.pid === pid && holder.place !== placeHere()
     return isElsewhere ? `on ${holder.host}, another container or machine` : undefined
   } catch {

@@ -8,11 +8,12 @@
 // The salt is a random number that identifies this log and appears in each of its frames. The file is created under another name. It is
 // renamed when it is complete and the database knows its salt; see recovery.ts.
 import { randomBytes } from 'node:crypto'
-import fs, { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs'
+import fs, { closeSync, constants, openSync, readSync, statSync } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { steadyMs } from '@halley/clock'
+import { readWholeSync } from '@halley/clock/files'
 import { PRIVATE_FILE, syncFolder } from '../folder/files.ts'
 import { LOG_BLOCK_BYTES, LOG_BLOCKING_BYTES, LOG_BLOCKING_MS, LOG_SEGMENT_BYTES } from '../limits.ts'
 import { SALT_BYTES } from './frame.ts'
@@ -94,8 +95,8 @@ export function readSalt(file: string): Buffer | undefined {
 
 /** The two segments, or undefined if the length of the file is wrong. Throws the system's errors. */
 export function readSegments(file: string): readonly Buffer[] | undefined {
-  const bytes = readFileSync(file)
-  if (bytes.length !== LOG_FILE_BYTES) return undefined
+  if (statSync(file).size !== LOG_FILE_BYTES) return undefined
+  const bytes = readWholeSync(file, LOG_FILE_BYTES)
   return [0, 1].map((index) => {
     const begin = LOG_BLOCK_BYTES + index * LOG_SEGMENT_BYTES
     return bytes.subarray(begin, begin + LOG_SEGMENT_BYTES)

@@ -2,11 +2,15 @@
 //
 //   observations/ID.open.jsonl   The run is under way, or was cut off. The same command continues it.
 //   observations/BEGAN.jsonl     Its results are written. The lab never deletes this file.
-import { appendFileSync, existsSync, readFileSync, renameSync, truncateSync } from 'node:fs'
+import { appendFileSync, closeSync, existsSync, openSync, readSync, renameSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import type { Observation } from './collector.ts'
 
 export const OBSERVATIONS = 'observations'
+
+/** How much is read at a time, unless a line is longer. */
+const WINDOW_BYTES = 1024 * 1024
 
 /** The first entry, written when all objects are stored. */
 export interface Beginning {
@@ -35,21 +39,40 @@ export class Journal {
   }
 
   /** The entries of a run that was cut off. A last line that a crash or a full disk has torn is removed. */
-  recover(): Entry[] {
-    if (!existsSync(this.#path)) return []
-    const bytes = readFileSync(this.#path)
-    const entries: Entry[] = []
-    let from = 0
-    for (let to = bytes.indexOf('\n'); to >= 0; from = to + 1, to = bytes.indexOf('\n', from))
+  *recover(): Generator<Entry> {
+    if (!existsSync(this.#path)) return
+    // The journal grows for as long as the run lasts, so only a window of it is in memory.
+    let window = Buffer.allocUnsafe(WINDOW_BYTES)
+    const file = openSync(this.#path, 'r')
+    let position = 0
+    let number = 1
+    const parse = (line: Buffer): Entry => {
       try {
-        entries.push(JSON.parse(bytes.toString('utf8', from, to)))
+        return JSON.parse(String(line))
       } catch (cause) {
-        throw new Error(`line ${entries.length + 1} of ${this.#path} is damaged: correct or delete it`, {
-          cause
-        })
+        throw new Error(`line ${number} of ${this.#path} is damaged: correct or delete it`, { cause })
       }
-    truncateSync(this.#path, from)
-    return entries
+    }
+    try {
+      for (let isFull = true; isFull;) {
+        const bytes = window.subarray(0, readSync(file, window, { position }))
+        let from = 0
+        for (let to = bytes.indexOf('\n'); to >= 0; to = bytes.indexOf('\n', from)) {
+          yield parse(bytes.subarray(from, to))
+          from = to + 1
+          number++
+        }
+        isFull = bytes.length === window.length
+        position += from
+        if (!isFull || from > 0) continue
+        if (2 * window.length > CONTENT_HEAP_BYTES)
+          throw new Error(`line ${number} of ${this.#path} ${NEEDS_HEAP}`)
+        window = Buffer.allocUnsafe(2 * window.length)
+      }
+    } finally {
+      closeSync(file)
+    }
+    truncateSync(this.#path, position)
   }
 
   add(entry: Entry): void {

@@ -1,7 +1,8 @@
 // Compiles the file of a user's protocol, in JavaScript or TypeScript, together with all that it imports besides `halley-dht/lab`.
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename, dirname } from 'node:path'
+import { FILE_BYTES, FileTooLarge, readWholeSync } from '@halley/clock/files'
 import type { BuildFailure, BuildOptions } from 'esbuild'
 
 export interface Compiled {
@@ -29,17 +30,18 @@ export function compiledProtocol(path: string): Compiled {
 export function portableProtocol(path: string): Uint8Array {
   const { outputFiles, metafile } = build(path, { format: 'esm' })
   return Object.keys(metafile.inputs).length === 1
-    ? readFileSync(path)
+    ? readWholeSync(path)
     : (outputFiles[0]?.contents as Uint8Array)
 }
 
 function build(path: string, options: Pick<BuildOptions, 'format' | 'sourcemap' | 'sourcesContent'>) {
-  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true)
-    throw new Error(`there is no file ${path}`)
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found?.isFile() !== true) throw new Error(`there is no file ${path}`)
+  if (found.size > FILE_BYTES) throw new FileTooLarge(path, FILE_BYTES)
   // Only experiments with such a file pay for loading the compiler.
   const { buildSync } = createRequire(import.meta.url)('esbuild') as typeof import('esbuild')
   try {
-    return buildSync({
+    const built = buildSync({
       ...options,
       entryPoints: [path],
       absWorkingDir: dirname(path),
@@ -54,6 +56,10 @@ function build(path: string, options: Pick<BuildOptions, 'format' | 'sourcemap' 
       tsconfigRaw: {},
       logLevel: 'silent'
     })
+    // The compiler reads the imports in its own process. Its output is not yet text in this one.
+    for (const [file, { bytes }] of Object.entries(built.metafile.inputs))
+      if (bytes > FILE_BYTES) throw new FileTooLarge(file, FILE_BYTES)
+    return built
   } catch (error) {
     const [first] = (error as Partial<BuildFailure>).errors ?? []
     if (first === undefined) throw error

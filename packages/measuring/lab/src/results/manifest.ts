@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { CONTENT_HEAP_BYTES, NEEDS_HEAP, readWhole } from '@halley/clock/files'
+import { readForParsing } from '@halley/clock/files'
 import { parsedBytesOf } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -59,9 +59,7 @@ export async function readManifest(folder: string): Promise<Manifest> {
   const file = join(folder, MANIFEST)
   if (existsSync(file))
     try {
-      const text = String(await readWhole(file, MANIFEST_BYTES))
-      if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw new RangeError(`it ${NEEDS_HEAP}`)
-      return JSON.parse(text) as Manifest
+      return JSON.parse(await readForParsing(file, parsedBytesOf, MANIFEST_BYTES)) as Manifest
     } catch (error) {
       throw new LabError(
         'RESULTS_INVALID',

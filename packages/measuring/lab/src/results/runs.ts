@@ -7,12 +7,12 @@
 //
 // The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
 import { closeSync, createReadStream, existsSync, openSync, renameSync, writeFileSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { createGunzip, gzipSync } from 'node:zlib'
 import { steadyMs, wallMs } from '@halley/clock'
-import type { Mutable } from '@halley/model'
+import { readForParsing } from '@halley/clock/files'
+import { type Mutable, parsedBytesOf } from '@halley/model'
 import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
 import type { DataSummary } from '../overlay/data-file.ts'
@@ -144,9 +144,14 @@ export function failureOf({ variant, seed }: Task, error: unknown): LabError {
 
 /** The stored result of a run, or undefined. If the experiment now asks for other metrics than it did then, they are computed from the run's rows. */
 export async function findFinished(task: Task): Promise<Finished | undefined> {
-  const text = await readFile(join(task.folder, `${task.id}.json`), 'utf8').catch(() => undefined)
-  if (text === undefined) return undefined
-  const finished = JSON.parse(text) as Finished
+  const file = join(task.folder, `${task.id}.json`)
+  if (!existsSync(file)) return undefined
+  const finished: Finished = await readForParsing(file, parsedBytesOf)
+    .then(JSON.parse)
+    .catch((error: Error) => {
+      const message = `cannot read ${file}: ${error.message}`
+      throw new LabError('RESULTS_INVALID', message, { folder: task.folder }, error)
+    })
   if (task.asked.join() === finished.asked.join()) return finished
   const tally = new Tally(task.settings.phases)
   for await (const row of readRows<LookupRow>(rowsFile(task, 'lookups'))) tally.lookup(row)

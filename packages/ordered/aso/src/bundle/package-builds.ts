@@ -2,9 +2,10 @@
 // the choice is the first of these that needs neither: the build for workers, the one for browsers, and the default one.
 //
 // esbuild's `conditions` cannot say this, because the order of a package's `exports` decides among them. So each build is bundled on trial.
-import { readFile } from 'node:fs/promises'
+
 import { isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
+import { readWhole } from '@halley/clock/files'
 import type { BuildOptions, OnResolveArgs, PluginBuild } from 'esbuild'
 import { build } from './esbuild.ts'
 import { nearest } from './tsconfig.ts'
@@ -54,7 +55,7 @@ export function choosePackageBuilds(bundler: PluginBuild): void {
 async function manifestOf(file: string): Promise<string> {
   const path = nearest(file, 'package.json')
   if (path === undefined) return ''
-  const text = await readFile(path, 'utf8')
+  const text = String(await readWhole(path))
   return text.includes('"name"') ? text : text + (await manifestOf(dirname(path)))
 }
 

@@ -6,8 +6,8 @@
 //
 // A file that they do not change is bundled as it is, so that its bundle has the same hash under any settings.
 
-import { readFile } from 'node:fs/promises'
 import type { Node } from '@babel/types'
+import { readWhole } from '@halley/clock/files'
 import type { TransformOptions } from 'esbuild'
 import { isTypeScript } from '../files.ts'
 import { descendantsOf, parseOutput } from '../syntax/tree.ts'
@@ -79,7 +79,7 @@ async function usesDefineForClassFields({ path, options }: Tsconfig): Promise<bo
   // Before version 6 of TypeScript, the default target is ES5, except for the modules of Node.js.
   const compiler = nearest(path, 'node_modules/typescript/package.json')
   if (compiler === undefined || /^node/i.test(String(module))) return true
-  const isBeforeVersion6 = /"version"\s*:\s*"[1-5]\./.test(await readFile(compiler, 'utf8'))
+  const isBeforeVersion6 = /"version"\s*:\s*"[1-5]\./.test(String(await readWhole(compiler)))
   return !isBeforeVersion6
 }
 

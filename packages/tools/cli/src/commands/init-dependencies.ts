@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile } from 'node:fs/promises'
+import { mkdir, readdir } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { CliError } from '@halley/cli-kit'
+import { CliError, readText } from '@halley/cli-kit'
 import manifest from '../../package.json' with { type: 'json' }
 
 /** The root of the checkout, or `dist` in an installed package. */
@@ -43,7 +43,7 @@ export async function halleyFor(project: string): Promise<Dependency> {
 async function originOf(installed: string): Promise<string | undefined> {
   const record = join(dirname(installed), '.package-lock.json')
   if (!existsSync(record)) return undefined
-  return JSON.parse(await readFile(record, 'utf8')).packages?.['node_modules/halley-dht']?.resolved
+  return JSON.parse(await readText(record)).packages?.['node_modules/halley-dht']?.resolved
 }
 
 /** Returns the path of the tarball within the project. */
@@ -59,7 +59,7 @@ async function pack(installed: string, project: string): Promise<string> {
 
 /** Whether all dependencies of the project are installed, in its folder or in one above. */
 export async function isInstalled(folder: string): Promise<boolean> {
-  const { dependencies, devDependencies } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'))
+  const { dependencies, devDependencies } = JSON.parse(await readText(join(folder, 'package.json')))
   const isFound = (name: string, from: string): boolean =>
     existsSync(join(from, 'node_modules', name)) || (dirname(from) !== from && isFound(name, dirname(from)))
   return Object.keys({ ...dependencies, ...devDependencies }).every((name) => isFound(name, folder))

@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { readdir, readFile, realpath, stat } from 'node:fs/promises'
+import { readdir, realpath, stat } from 'node:fs/promises'
 import { delimiter, join, resolve, sep } from 'node:path'
 import { checkPageSize, PAGE_LIMITS, type PageFile, parsePageFiles } from '@halley/class-model'
 import { CliError } from '@halley/cli-kit'
+import { readWhole } from '@halley/clock/files'
 import { sha256 } from '@halley/model'
-import { settingsOf } from '../files.ts'
+import { settingsOf, textOf } from '../files.ts'
 import { HASHED_FILE } from '../vite/hashed-files.ts'
 import { type Contents, layOut } from './page-layout.ts'
 
@@ -43,7 +44,7 @@ export async function buildPage(project: string): Promise<Page | undefined> {
       throw invalid('has no index.html')
     checkPageSize(found)
     const built = new Map<string, Buffer>()
-    for (const { file, path } of found) built.set(path, await readFile(file))
+    for (const { file, path } of found) built.set(path, await readWhole(file, PAGE_LIMITS.fileBytes))
     const { contents, notes } = layOut(built, base, await hashedIn(folder))
     return { ...cut(contents), notes }
   } catch (error) {
@@ -97,8 +98,8 @@ async function filesIn(
 
 /** The files that the Vite plugin has listed as having a hash in their names. */
 async function hashedIn(folder: string): Promise<string[]> {
-  const list = join(folder, HASHED_FILE)
-  return existsSync(list) ? (await readFile(list, 'utf8')).normalize().split(/\r?\n/) : []
+  const list = await textOf(join(folder, HASHED_FILE))
+  return list?.normalize().split(/\r?\n/) ?? []
 }
 
 function cut(contents: Contents): Omit<Page, 'notes'> {

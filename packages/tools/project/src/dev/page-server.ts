@@ -10,12 +10,12 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname, join, resolve } from 'node:path'
-import { HEADERS_FILE, HeaderRules } from '@halley/class-model'
+import { HEADERS_FILE, HeaderRules, PAGE_LIMITS } from '@halley/class-model'
 import { CliError, readText } from '@halley/cli-kit'
+import { readWhole } from '@halley/clock/files'
 import { mediaTypeOf } from '@halley/gateway'
 import { type BuildFailure, build } from 'esbuild'
 import { WebSocketServer } from 'ws'
@@ -188,8 +188,9 @@ export class PageServer {
     const type = extname(file).toLowerCase()
     if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
+    if (type !== '.html') return { type, body: await readWhole(file, PAGE_LIMITS.fileBytes) }
     const script = `\n<script type="module" src="/.halley/reload-${this.#buildId}.js"></script>`
-    return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
+    return { type, body: (await readText(file)) + script }
   }
 
   /** A source file takes precedence over the output of an earlier build. JavaScript in `public` is served as it is, as in production. */

@@ -1,7 +1,8 @@
 // halley-dht/vite: starts a local cluster with Vite's development server, deploys each save, and shows the errors of classes in Vite's
 // overlay (docs/build/pages.md). The page reaches the nodes through that server, so it needs no other origin.
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http'
+import { FILE_BYTES, readWholeSync } from '@halley/clock/files'
 import type { ErrorPayload, Plugin, ProxyOptions, ViteDevServer } from 'vite'
 import type { DevEvent, Place } from '../dev/events.ts'
 import { DevProcess } from './dev-process.ts'
@@ -165,7 +166,8 @@ function overlayOf({ text, place }: { readonly text: string; readonly place?: Pl
 
 /** The lines around a place, as Vite shows them. */
 function frameOf(file: string, line: number, column: number): string {
-  const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r\n?|\n/) : []
+  if (!existsSync(file) || statSync(file).size > FILE_BYTES) return ''
+  const lines = String(readWholeSync(file)).split(/\r\n?|\n/)
   const numbered = lines.map((text, at) => `${String(at + 1).padStart(4)} | ${text.slice(0, 200)}`)
   numbered.splice(line, 0, `     | ${' '.repeat(Math.min(200, column - 1))}^`)
   return lines.length < line ? '' : numbered.slice(Math.max(0, line - 3), line + 3).join('\n')
