@@ -6,8 +6,10 @@ import {
   besidesValue,
   CONTENT_FIELDS,
   decodeRecord,
+  decodeValue,
   defined,
   type ExportedRow,
+  encodedToJson,
   encodeRecord,
   encodeValueOf,
   exportedHandlers,
@@ -26,6 +28,7 @@ import {
   type Sibling,
   type Timer,
   toJson,
+  unreadBytesOf,
   type Value,
   WireError,
   type WithValue,
@@ -143,14 +146,23 @@ export interface ExportPage {
   readonly next?: string
 }
 
-/** The object as JSON, as `halley export` writes it in a line. @param write gives the JSON of a value */
-export function exportLine(
-  { versions, rows, ...name }: ExportedObject,
-  write = ({ value }: WithValue): unknown => toJson(value)
-): object {
-  const shown = versions.map((version) => ({ value: write(version), ...besidesValue(version) }))
-  const listed = rows && { rows: rows.map((row) => ({ ...besidesValue(row), value: write(row) })) }
-  return { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
+/** The object as JSON, as `halley export` writes it in a line. Only one value at a time is on the heap. */
+export function exportLine({ versions, rows, ...name }: ExportedObject): Buffer {
+  const shown = versions.map((version) => ({ value: null, ...besidesValue(version) }))
+  const listed = rows && { rows: rows.map((row) => ({ ...besidesValue(row), value: null })) }
+  const outline = { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
+  // No string has this text, because its quotes would be escaped.
+  const [first = '', ...rests] = JSON.stringify(outline).split('"value":null')
+  const pieces = [...versions, ...(rows ?? [])].map((holder, at) =>
+    Buffer.from(`"value":${jsonOf(holder)}${rests[at]}`)
+  )
+  return Buffer.concat([Buffer.from(first), ...pieces])
+}
+
+function jsonOf(holder: WithValue): string {
+  const bytes = unreadBytesOf(holder)
+  if (bytes === undefined) return JSON.stringify(toJson(holder.value))
+  return encodedToJson(bytes, true)?.text ?? JSON.stringify(toJson(decodeValue(bytes, 'the value')))
 }
 
 // ── pages ──

@@ -13,12 +13,11 @@ import {
 import type { ExportedObject, ExportedRows, ExportedVersion, ExportPage, HalleyNode } from 'halley'
 import type { CopyStreams } from 'halley/copy-stream'
 import { exportLine } from 'halley/internal'
-import type { Route } from '../call.ts'
+import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { parsed, readImportBody } from '../parsing/large-bodies.ts'
 import { invalid, readFlag, readOwner, readQuery } from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
-import { jsonOfValueIn } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
 
 const VERSION = {
@@ -141,8 +140,20 @@ const COPY: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/copy --output copy'
 }
 
-function lineOf(object: ExportedObject): object {
-  return exportLine(object, (holder: WithValue) => jsonOfValueIn(holder, true))
+/** Like `jsonRoute`, but the answer is put together outside the heap: it may have over 100 MB. */
+function pageRoute(
+  path: string,
+  about: RouteDescription,
+  pageOf: (query: Record<string, string>) => Promise<Pick<ExportPage, 'objects' | 'unread'>>
+): Route {
+  const answer = async (call: Call): Promise<Answer> => {
+    const { objects, ...rest } = await pageOf(readQuery(call))
+    const lines = objects.flatMap((object) => [Buffer.from(','), exportLine(object)]).slice(1)
+    const end = `],${JSON.stringify(rest).slice(1)}`
+    const content = Buffer.concat([Buffer.from('{"objects":['), ...lines, Buffer.from(end)])
+    return { status: 200, headers: { 'content-type': 'application/json; charset=utf-8' }, content }
+  }
+  return { method: 'GET', path, about, answer }
 }
 
 export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
@@ -153,13 +164,10 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
   }
   return [
     { method: 'GET', path: '/v1/copy', about: COPY, answer: copy },
-    jsonRoute('GET', '/v1/export', EXPORT, async ({ query }) => {
-      const { objects, ...page } = await exportPage(node, query)
-      return { objects: objects.map(lineOf), ...page }
-    }),
-    jsonRoute('GET', '/v1/set-aside', SET_ASIDE, async ({ query }) => {
+    pageRoute('/v1/export', EXPORT, (query) => exportPage(node, query)),
+    pageRoute('/v1/set-aside', SET_ASIDE, async (query) => {
       const { objects, unread, next } = await node.setAside.export(query.next)
-      return { objects: objects.map(lineOf), unread, next }
+      return { objects, unread, next }
     }),
     jsonRoute('DELETE', '/v1/set-aside', DROP_SET_ASIDE, () => node.setAside.drop()),
     jsonRoute('POST', '/v1/import', IMPORT, async ({ call, query }) => {

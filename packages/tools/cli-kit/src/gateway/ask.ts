@@ -6,9 +6,10 @@ import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from 'node:http'
 import type { SecureContext } from 'node:tls'
 import { readAtMost } from '@halley/clock/files'
-import { isPlainObject, toJson, type Value } from '@halley/model'
+import { isPlainObject, STORED_VALUE_BYTES, toJson, type Value } from '@halley/model'
 import { CliError, hasCode, unless } from '../errors.ts'
 import { readText, readToken } from '../input/files.ts'
+import { jsonBytesOf, parseLazily } from '../input/lazy-json.ts'
 import { type OwnerOptions, proofOf } from './owner.ts'
 
 /** A node, and the token for it. */
@@ -60,6 +61,8 @@ export interface ApiRequest {
   readonly attempt?: { readonly id: string; readonly elapsedMs: number }
   /** Keeps the connection alive, because more requests follow. Without `attempt`, the request has to be idempotent. */
   readonly isOneOfMany?: boolean
+  /** The answer is a page of an export, which may be larger, and is read with `parseLazily`. */
+  readonly isExport?: boolean
   /** Ends the wait for the answer. */
   readonly signal?: AbortSignal | undefined
 }
@@ -77,8 +80,10 @@ export interface Reply<Body = JsonObject> {
 
 /** The idle timeout of a connection: longer than a node takes for any request. A slow but active transfer never times out. */
 const ANSWER_MS = 30_000
-/** More than the largest answer: as many concurrent versions as allowed, each of the largest size, as JSON. */
+/** The largest answer that is parsed at once. */
 const ANSWER_BYTES = 64 * 1024 * 1024
+/** A page has no more than the largest record, in which one byte may become `{"$bytes":""},`. */
+const EXPORT_PAGE_BYTES = 16 * STORED_VALUE_BYTES
 
 /** A watch has lost its node after this many missing heartbeats. */
 const MISSED_HEARTBEATS = 3
@@ -207,7 +212,7 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
   // Most nodes are reached without TLS, and commands start faster without loading it.
   const isSecure = protocol === 'https:'
   const send = isSecure ? (await import('node:https')).request : request
-  const text = body === undefined ? undefined : JSON.stringify(body)
+  const bytes = body === undefined ? undefined : jsonBytesOf(body)
   const hasUser = RUNS_HANDLERS.test(path)
   const hasOwner = ownerKey !== undefined && method !== 'GET' && CHECKS_OWNER.test(path)
   const options: RequestOptions = {
@@ -216,7 +221,7 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
     method,
     path: `${pathname.replace(/\/$/, '')}${hasUser ? withActing(path, target) : path}`,
     headers: {
-      ...headersOf(apiRequest, token && (await tokenIn(token)), text),
+      ...headersOf(apiRequest, token && (await tokenIn(token)), bytes),
       ...(hasUser && jwt !== undefined && { 'Halley-JWT': await tokenIn(jwt) }),
       ...(hasOwner && { 'Halley-Owner': await proofOf(ownerKey) })
     },
@@ -238,7 +243,7 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
       const silent = response ?? asking
       silent.destroy(Object.assign(new Error(`no answer within ${seconds} s`), { code: TIMED_OUT }))
     }
-    asking.on('timeout', giveUp).end(text)
+    asking.on('timeout', giveUp).end(bytes)
   })
 }
 
@@ -280,7 +285,7 @@ function withActing(path: string, { user, claims }: Target): string {
   return user === undefined ? path : withQuery(path, { user, claims: jsonParameter(claims) })
 }
 
-function headersOf(apiRequest: ApiRequest, token?: string, body?: string): OutgoingHttpHeaders {
+function headersOf(apiRequest: ApiRequest, token?: string, body?: Buffer): OutgoingHttpHeaders {
   const { path, context, pin, lastEvent, update, heartbeatMs, attempt, ownerProof } = apiRequest
   return {
     'Halley-Types': 'true',
@@ -298,7 +303,7 @@ function headersOf(apiRequest: ApiRequest, token?: string, body?: string): Outgo
     ...(update && { 'Halley-Update': 'true' }),
     ...(body !== undefined && {
       'Content-Type': 'application/json',
-      'Content-Length': Buffer.byteLength(body)
+      'Content-Length': body.length
     })
   }
 }
@@ -310,9 +315,11 @@ async function bodyOf(
   response: IncomingMessage
 ): Promise<JsonObject> {
   const { statusCode: status = 0 } = response
-  const tooLarge = () => new Error(`the answer is larger than ${ANSWER_BYTES} bytes`)
+  const maxBytes = apiRequest.isExport ? EXPORT_PAGE_BYTES : ANSWER_BYTES
+  const tooLarge = () => new Error(`the answer is larger than ${maxBytes} bytes`)
   const broken = (error: unknown) => Promise.reject(unreachable(node, apiRequest, error))
-  const body = parsed(String(await readAtMost(response, ANSWER_BYTES, tooLarge).catch(broken)))
+  const bytes = await readAtMost(response, maxBytes, tooLarge).catch(broken)
+  const body = parsed(bytes, apiRequest.isExport === true && status === 200)
   if (body !== undefined && status < 400) return body
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
   // The error of a method keeps its own message, and its code says nothing about the node.
@@ -330,9 +337,9 @@ async function bodyOf(
 /** What proxies answer when their node is down or slow. */
 const FROM_PROXY = new Set([502, 503, 504])
 
-function parsed(text: string): Record<string, unknown> | undefined {
+function parsed(bytes: Buffer, isLazy: boolean): Record<string, unknown> | undefined {
   try {
-    const json = JSON.parse(text)
+    const json = isLazy ? parseLazily(bytes) : JSON.parse(String(bytes))
     return isPlainObject(json) ? json : undefined
   } catch (error) {
     if (error instanceof SyntaxError) return undefined

@@ -7,6 +7,7 @@ import {
   classArgument,
   eachArgument,
   keysArgument,
+  parseLazily,
   printWarning,
   Retries,
   type Terminal
@@ -181,7 +182,7 @@ async function* readObjects(
     yield { source }
     if (keys.length === 0) yield* flaws.map((flaw) => ({ flaw }))
   }
-  for await (const object of selected()) yield { key: object.key, object: exportLine(object) }
+  for await (const object of selected()) yield { key: object.key, object: parseLazily(exportLine(object)) }
   checkUnchanged()
   for await (const { sends = [], flaw } of readSends(folders, cut)) {
     for (const send of sends) if (keys.length === 0 || keys.includes(send.from)) yield { send }

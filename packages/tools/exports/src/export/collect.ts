@@ -167,10 +167,11 @@ export class Collector {
     await output.write([await this.#firstLine(false)])
     const unread: string[] = []
     let objects = 0
-    const pageAfter = (next?: string) => this.#retries.get<Page>(withQuery('/v1/set-aside', { next }))
+    const pageAfter = (next?: string) => this.#page({ next }, '/v1/set-aside')
     for await (const page of pagesOf(pageAfter)) {
-      await output.write(page.objects)
-      objects += page.objects.length
+      const lines = page.objects
+      await output.write(lines)
+      objects += lines.length
       unread.push(...page.unread)
     }
     const doubts = unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]
@@ -185,8 +186,9 @@ export class Collector {
     return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
   }
 
-  #page(query: Query): Promise<Page> {
-    return this.#retries.get(withQuery('/v1/export', query))
+  async #page(query: Query, route = '/v1/export'): Promise<Page> {
+    const path = withQuery(route, query)
+    return (await this.#retries.ask<Page>({ method: 'GET', path, isExport: true })).body
   }
 }
 

@@ -4,7 +4,7 @@
 import { randomInt } from 'node:crypto'
 import { mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { type ApiRequest, CliError, grouped, plural, type Reply, Retries } from '@halley/cli-kit'
+import { type ApiRequest, CliError, grouped, parseLazily, plural, type Reply, Retries } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type { BackupState, Gateway } from '@halley/gateway'
 import type { HalleyNode, LogEvent } from 'halley'
@@ -243,7 +243,8 @@ class OwnNode extends Retries {
   override ask<Body>({ path }: ApiRequest): Promise<Reply<Body>> {
     return this.run(async () => {
       this.#signal.throwIfAborted()
-      const { status, body = {} } = await this.#gateway.get(path)
+      const { status, content, body = {} } = await this.#gateway.get(path)
+      if (content instanceof Buffer) return { status, body: parseLazily(content) as Body }
       const { error } = body as { error?: { code: string; message: string } }
       if (error !== undefined) throw new CliError(error.code, error.message)
       return { status, body: body as Body }

@@ -5,19 +5,24 @@
 // replaces a file: it becomes FILE.incomplete.
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
+import { StringDecoder } from 'node:string_decoder'
 import {
   bytesOf,
   invalidInput,
   isNotText,
   isStandardOutput,
   isStream,
+  jsonBytesOf,
   linesOf,
   outputDrained,
   printData,
   resolveLinks,
   type Terminal,
-  unwritable
+  unwritable,
+  withShortLines
 } from '@halley/cli-kit'
+import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
+import { parsedBytesOf } from '@halley/model'
 
 export interface Output {
   write(lines: readonly object[], checkpoint?: object): Promise<void>
@@ -29,6 +34,9 @@ export interface Output {
 
 /** The states of objects may be secret, so only the owner may read the file. */
 const PRIVATE = 0o600
+
+/** A page may be too large for the heap, so a pipe gets it in pieces. */
+const PIECE_BYTES = 1024 * 1024
 
 /** @throws the errors of the file system, here and in the methods */
 export async function openOutput(file: string, terminal: Terminal): Promise<Output> {
@@ -54,8 +62,10 @@ export async function resumeOutput(
   const target = await resolveLinks(file)
   const part = partOf(target)
   let length = 0
+  const tooLarge = () => invalidInput(part, `has a line that ${NEEDS_HEAP}`)
   try {
-    for await (const text of linesOf(bytesOf(part))) {
+    for await (const text of linesOf(withShortLines(bytesOf(part), CONTENT_HEAP_BYTES / 2, tooLarge))) {
+      if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw tooLarge()
       const line = JSON.parse(text)
       if ('checkpoint' in line)
         return {
@@ -74,11 +84,17 @@ export async function resumeOutput(
 function stdoutOutput(terminal: Terminal): Output {
   return {
     async write(lines) {
-      if (lines.length > 0) printData(terminal, textOf(lines))
-      if (await outputDrained()) return
-      const error: NodeJS.ErrnoException | null = process.stdout.errored
-      const isClosed = error === null || error.code === 'EPIPE'
-      throw unwritable('the standard output', isClosed ? new Error('its reader has ended') : error)
+      const bytes = joined(lines)
+      const decoder = new StringDecoder()
+      // A terminal is given whole lines.
+      const pieceBytes = terminal.pipe ? PIECE_BYTES : bytes.length
+      for (let at = 0; at < bytes.length; at += pieceBytes) {
+        printData(terminal, decoder.write(bytes.subarray(at, at + pieceBytes)))
+        if (await outputDrained()) continue
+        const error: NodeJS.ErrnoException | null = process.stdout.errored
+        const isClosed = error === null || error.code === 'EPIPE'
+        throw unwritable('the standard output', isClosed ? new Error('its reader has ended') : error)
+      }
     },
     finish: async () => undefined,
     abandon: async () => false
@@ -87,7 +103,7 @@ function stdoutOutput(terminal: Terminal): Output {
 
 function streamOutput(handle: FileHandle): Output {
   return {
-    write: (lines) => handle.appendFile(textOf(lines)),
+    write: (lines) => handle.appendFile(joined(lines)),
     finish: () => handle.close().then(() => undefined),
     abandon: () => handle.close().then(() => false)
   }
@@ -110,13 +126,13 @@ async function draftOutput(handle: FileHandle, target: string, length: number): 
   return {
     async write(lines, checkpoint) {
       await checkOwnership()
-      const text = textOf(lines)
-      const page = checkpoint === undefined ? text : text + JSON.stringify({ checkpoint })
+      const mark = Buffer.from(checkpoint === undefined ? '' : JSON.stringify({ checkpoint }))
+      const page = joined(lines, mark)
       hasCheckpoint = false
       await handle.truncate(length)
       await handle.appendFile(page)
-      size = length + Buffer.byteLength(page)
-      length += Buffer.byteLength(text)
+      size = length + page.length
+      length = size - mark.length
       hasCheckpoint = checkpoint !== undefined
     },
     async finish(isComplete) {
@@ -140,6 +156,8 @@ function partOf(file: string): string {
   return `${file}.part`
 }
 
-function textOf(lines: readonly object[]): string {
-  return lines.map((line) => `${JSON.stringify(line)}\n`).join('')
+const LINE_END = Buffer.from('\n')
+
+function joined(lines: readonly object[], ...after: Buffer[]): Buffer {
+  return Buffer.concat([...lines.flatMap((line) => [jsonBytesOf(line), LINE_END]), ...after])
 }

@@ -1,7 +1,7 @@
 // Sends the objects of an import in batches, because an HTTP request costs both sides about as much as storing a small object. A batch is
 // only a shortcut. An object that it does not store is sent again alone, with retries, so its error is the same as without batches.
 import { setImmediate } from 'node:timers/promises'
-import { type ApiRequest, ask, CliError, type Target } from '@halley/cli-kit'
+import { type ApiRequest, ask, CliError, jsonBytesOf, type Target } from '@halley/cli-kit'
 
 /** The answer to one object: the names of its new versions, or an error. */
 export interface Imported {
@@ -17,7 +17,7 @@ interface Waiting {
 const OBJECTS = 64
 
 /** Larger objects travel alone. */
-const OBJECT_CHARACTERS = 16_000
+const OBJECT_BYTES = 16_000
 
 export class Batches {
   readonly #target: Target
@@ -31,7 +31,7 @@ export class Batches {
 
   /** Resolves to undefined if the object has to be sent alone. */
   async send(object: object): Promise<Imported | undefined> {
-    if (JSON.stringify(object).length > OBJECT_CHARACTERS) return undefined
+    if (jsonBytesOf(object).length > OBJECT_BYTES) return undefined
     const { promise, resolve } = Promise.withResolvers<Imported | undefined>()
     if (this.#open === undefined || this.#open.length === OBJECTS) {
       this.#open = []
@@ -56,20 +56,21 @@ export class Batches {
   }
 }
 
-const WINDOW_CHARACTERS = 1_000_000
+const WINDOW_BYTES = 1_000_000
 
-/** The items in groups. A group ends when it has `most` items, or when their JSON has reached a million characters. */
+/** The items in groups. A group ends when it has `most` items, or when their JSON has reached a million bytes. */
 export async function* windowsOf<T>(
   items: AsyncIterable<T> | Iterable<T>,
-  most = Infinity
+  most = Infinity,
+  contentOf = (item: T): unknown => item
 ): AsyncGenerator<T[]> {
   const window: T[] = []
-  let characters = 0
+  let bytes = 0
   for await (const item of items) {
-    characters += JSON.stringify(item).length
-    if (window.push(item) < most && characters < WINDOW_CHARACTERS) continue
+    bytes += jsonBytesOf(contentOf(item)).length
+    if (window.push(item) < most && bytes < WINDOW_BYTES) continue
     yield window.splice(0)
-    characters = 0
+    bytes = 0
   }
   if (window.length > 0) yield window
 }

@@ -44,7 +44,7 @@ export async function checkImport(
   const sends: object[] = []
   const objects = objectsOf(lines, sends, await checkOfOrder(contents, retries))
   try {
-    for await (const window of windowsOf(skipThrough(options.after, objects), WINDOW))
+    for await (const window of windowsOf(skipThrough(options.after, objects), WINDOW, ({ object }) => object))
       for (const result of await Promise.allSettled(window.map(checkOne)))
         if (result.status === 'rejected') throw result.reason
     await checkSends(sends, retries).catch(async (error: unknown) => {

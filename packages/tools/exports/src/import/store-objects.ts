@@ -7,6 +7,7 @@ import {
   CliError,
   type Command,
   joinPresent,
+  jsonBytesOf,
   keyArgument,
   type ObjectOptions,
   plural,
@@ -180,7 +181,7 @@ class Upload {
   }
 
   async #storeOne(object: ObjectToStore): Promise<void> {
-    const bytes = parsedBytesOf(JSON.stringify(object.object))
+    const bytes = parsedBytesOf(jsonBytesOf(object.object).toString('latin1'))
     this.#bytes += bytes
     try {
       const outcome = await this.#send(object.object)

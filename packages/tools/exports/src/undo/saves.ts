@@ -8,13 +8,14 @@
 //                                   cancelled.json  the ids of the messages that an import has cancelled (../import/cancelled.ts)
 //                                   about.json      written last, so a folder without it is no save
 import { appendFileSync, existsSync } from 'node:fs'
-import { access, constants, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { access, constants, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import {
   bytesOf,
   CliError,
   type Command,
   hasCode,
+  jsonBytesOf,
   linesOf,
   type NodeOptions,
   plural,
@@ -26,7 +27,8 @@ import {
   unwritable
 } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { bareKey, isOrdered, sha256 } from '@halley/model'
+import { readForParsing } from '@halley/clock/files'
+import { bareKey, isOrdered, parsedBytesOf, sha256 } from '@halley/model'
 import { Option } from 'commander'
 import type { ClassView, ExportedSend, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
@@ -128,8 +130,7 @@ export class Save {
   }
 
   async noted(list: List): Promise<Set<string>> {
-    const file = join(this.folder, `${list}.json`)
-    return new Set(existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : [])
+    return new Set(await readJson<string[]>(join(this.folder, `${list}.json`)))
   }
 
   note(list: List, items: readonly string[]): Promise<void> {
@@ -170,11 +171,20 @@ export async function savesOf(options: SaveOptions, retries: Retries): Promise<S
 async function savesIn(folder: string, cluster: string): Promise<Save[]> {
   const saves: Save[] = []
   for (const id of existsSync(folder) ? await readdir(folder) : []) {
-    const file = join(folder, id, 'about.json')
-    const about: About | undefined = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : undefined
+    const about = await readJson<About>(join(folder, id, 'about.json'))
     if (about?.cluster === cluster) saves.push(new Save(folder, id, about))
   }
   return saves.sort((a, b) => b.about.at - a.about.at)
+}
+
+/** Undefined if there is no such file. @throws CliError FILE_UNREADABLE */
+async function readJson<Content>(file: string): Promise<Content | undefined> {
+  if (!existsSync(file)) return undefined
+  try {
+    return JSON.parse(await readForParsing(file, parsedBytesOf))
+  } catch (error) {
+    throw new CliError('FILE_UNREADABLE', `cannot read ${file}: ${(error as Error).message}`, { file }, error)
+  }
 }
 
 /** A cluster whose stored id is `none` goes by its name, or else by the node's address. */
@@ -241,7 +251,7 @@ export async function digestOf(scope: Scope, isWanted: (key: string) => boolean,
   let sum = 0n
   const write = async (lines: readonly object[]): Promise<void> => {
     for (const line of lines)
-      if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(JSON.stringify(line))}`)
+      if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(jsonBytesOf(line))}`)
   }
   await new Collector(retries, ordered, part).collect({ write }).catch(unless(...NEVER_SAVED))
   return sum

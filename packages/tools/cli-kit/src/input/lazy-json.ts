@@ -1,0 +1,39 @@
+// Reads the pages and lines of an export without building their values, which the commands only
+// pass on. One object may have over 100 MB of JSON, and would take several times that on the heap.
+import { partsOf } from '@halley/model'
+
+/** Smaller texts are parsed at once, which is faster. */
+const LAZY_BYTES = 4_096
+
+/** The lists whose items are lazy too. */
+const LISTS = new Set(['objects', 'versions'])
+
+const sources = new WeakMap<object, Buffer>()
+
+/**
+ * Like JSON.parse, but a large object is read-only, and parses a property each time it is read.
+ * @param bytes a JSON object that Halley has written
+ */
+export function parseLazily(bytes: Buffer): object {
+  if (bytes.length < LAZY_BYTES) return JSON.parse(String(bytes))
+  const object = {}
+  for (const { name = '', part } of split(bytes)) {
+    const get = LISTS.has(name)
+      ? () => split(part).map((item) => parseLazily(item.part))
+      : () => JSON.parse(String(part))
+    Object.defineProperty(object, name, { enumerable: true, get })
+  }
+  sources.set(object, bytes)
+  return object
+}
+
+/** Like JSON.stringify, without parsing a lazy object. */
+export function jsonBytesOf(json: unknown): Buffer {
+  return sources.get(json as object) ?? Buffer.from(JSON.stringify(json))
+}
+
+function split(bytes: Buffer): { readonly name: string | undefined; readonly part: Buffer }[] {
+  // In Latin-1 a position is that of a byte, and Node keeps a long text outside the heap.
+  const parts = partsOf(bytes.toString('latin1'), 0)
+  return Array.from(parts, ({ name, start, end }) => ({ name, part: bytes.subarray(start, end) }))
+}
