@@ -44,7 +44,7 @@ export async function hasMailboxes(target: Target, group: Group, isOpen = false)
   for (const [name, mailbox] of Object.entries(says)) {
     const key = `${group}/${name}`
     await eventually(async () => {
-      await shows(target, key, mailbox)
+      await shows(target, key, mailbox, name === 'stranded')
       const { upgraded, failures } = await versionsOf(target, key)
       assert.deepEqual(failures, name === 'stranded' ? ['HANDLER_THREW'] : [], key)
       for (const version of upgraded) {
@@ -110,7 +110,9 @@ async function versionsOf(target: Target, key: string) {
   }
 }
 
-async function shows({ client }: Target, key: string, mailbox: Mailbox): Promise<void> {
-  const { value, siblings } = await client.get(key)
-  assert.deepEqual({ key, value, siblings }, { key, value: { by: null, ...mailbox }, siblings: undefined })
+/** @param isConflict a write whose upgrade has failed is missing */
+async function shows({ client }: Target, key: string, mailbox: Mailbox, isConflict = false): Promise<void> {
+  const read = await client.get(key)
+  const values = (read.siblings ?? [read]).map(({ value }) => value)
+  assert.deepEqual([key, values, read.isConflict === true], [key, [{ by: null, ...mailbox }], isConflict])
 }
