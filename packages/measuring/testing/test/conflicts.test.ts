@@ -128,6 +128,22 @@ describe('plain values', () => {
     await assertConflict(sides, [1, 2])
   })
 
+  test('conflict if they were set on the condition of a context', async () => {
+    await using sides = await twoSides(undefined)
+    const { context } = await sides.left.set('k', 0)
+    await sides.split()
+    for (const node of [sides.left, sides.right]) await node.set('k', 1, { ifMatch: context })
+    await sides.heal()
+    await assertConflict(sides, [1, 1])
+  })
+
+  test('a restore counts as written without a context', async () => {
+    await using sides = await crossed(undefined, (node, at) =>
+      at === 1 ? node.set('k', 'set') : node.import('k', [{ value: 'restored' }])
+    )
+    assert.equal((await sides.left.get('k')).value, 'restored')
+  })
+
   test('that one node puts with the same context are two', async () => {
     await using sides = await twoSides(undefined)
     const { context } = await sides.right.get('k')

@@ -27,6 +27,37 @@ describe('undeclared state', () => {
   test('is left to an onMerge', async () =>
     assert.deepEqual(await cross({ fields, left: A, right: B, more: 'onMerge() {}' }), [state(0, 1, 1)]))
 
+  test('conflicts if equal requests are made in the same millisecond', async () => {
+    await using sides = await twoSides(objectWith(fields, [A]))
+    await sides.split()
+    await Promise.all([act(sides.left, A), act(sides.right, A)])
+    await sides.heal()
+    assert.equal((await sides.answers()).length, 2)
+  })
+
+  test("keeps one side's change of what both have created alike", async () => {
+    await using sides = await twoSides(undefined)
+    await sides.split()
+    for (const node of [sides.left, sides.right])
+      await node.put('k', { code: objectWith(fields, [A, COUNT]) })
+    await act(sides.left, A)
+    await act(sides.right, COUNT)
+    await sides.heal()
+    assert.deepEqual(await sides.answers(), [state(1, 1, 0)])
+  })
+
+  test('keeps its history through the restore of a conflict', async () => {
+    const [left, right] = [`${COUNT}; ${A}`, `${COUNT}; ${B}`]
+    await using sides = await twoSides(objectWith(fields, [left, right]))
+    await sides.split()
+    await act(sides.left, left)
+    await act(sides.right, right)
+    await sides.heal()
+    await sides.left.import('k', (await sides.left.exportOne('k')).objects[0]!.versions)
+    await sides.left.deploy('k', { code: objectWith(fields, [], 'onMerge() {}') })
+    assert.deepEqual(await sides.answers(), [state(2, 1, 1)])
+  })
+
   test('conflicts if the sides were created with different values', async () => {
     await using sides = await twoSides(undefined)
     await sides.split()
@@ -120,6 +151,18 @@ describe('if both sides have written, and one has deployed', () => {
 
   for (const [name, ...terms] of [
     ['a total', FIELDS, 'this.total = old.count', { right: `${COUNT}; ${COUNT}` }],
+    [
+      'a declared total',
+      `${FIELDS}, total: crdt.latest(0)`,
+      'this.total = old.count',
+      { right: `${COUNT}; ${COUNT}` }
+    ],
+    [
+      'a value that only one side gets',
+      FIELDS,
+      'if (old.count > 1) this.big = true',
+      { right: `${COUNT}; ${COUNT}` }
+    ],
     ['an undeclared rename', 'likes: crdt.counter()', 'this.likes = old.count; delete this.count'],
     ['a rescaled counter', FIELDS, 'this.count *= 100'],
     ['another type', 'count: crdt.max()'],
