@@ -36,7 +36,7 @@ describe('parseKey', () => {
   }
 
   it('refuses a key of megabytes without counting all its bytes', () => {
-    assert.throws(() => parseKey('k'.repeat(10_000_000)), { code: 'KEY_INVALID', message: /has 4096 bytes/ })
+    assert.throws(() => parseKey('k'.repeat(10_000_000)), { code: 'KEY_INVALID', message: /over 4096 bytes/ })
   })
 })
 
