@@ -249,11 +249,14 @@ function parseReply(text: string): (Reply & { readonly id?: number }) | undefine
 
 /** @throws SyntaxError unless the text is JSON without the name `__proto__` */
 export function parseForeign(text: string): ReturnType<typeof JSON.parse> {
-  return JSON.parse(text, MAY_NAME_PROTOTYPE.test(text) ? refusePrototype : undefined)
+  return JSON.parse(text, mayNamePrototype(text) ? refusePrototype : undefined)
 }
 
 /** Whether a text may contain the name `__proto__`, also with escaped letters, which nodes never write. Other texts skip the slow check. */
-const MAY_NAME_PROTOTYPE = /__proto__|\\u00[5-7]/
+function mayNamePrototype(text: string): boolean {
+  // `includes` takes a tenth of the time of a regular expression.
+  return text.includes('__proto__') || (text.includes('\\u00') && /\\u00[5-7]/.test(text))
+}
 
 /** No value has this name. It would change the prototype of any object that the application copies the value into. */
 function refusePrototype(name: string, value: unknown): unknown {

@@ -28,11 +28,11 @@ export function toJson(
   limit: 'value' | 'payload' | 'presence' = 'value'
 ): unknown {
   let used = 0
-  const checked = storable(value, place, 0, (bytes) => {
+  const take = (bytes: number): void => {
     used += bytes
     checkBytes(used, limit, 'VALUE_TOO_LARGE')
-  })
-  return writeJson(checked, { base64: toBase64 })
+  }
+  return writeJson(storable(value, [place], take), { base64: toBase64 })
 }
 
 /**
@@ -62,53 +62,79 @@ function cborBytes(value: unknown): number {
   return head(entries.length) + sum(entries.flat())
 }
 
+/** The name of a value, then the steps to one of its parts. Only an error turns them into text. */
+type Path = (string | number | { readonly of: 'keys' | 'values'; readonly at: number })[]
+
+type Take = (bytes: number) => void
+
 /**
  * Checks that the value can be stored, and returns a copy without undefined properties.
  * @param take called before each part is copied, with a lower bound of its encoded size
  */
-function storable(value: unknown, place: string, depth: number, take: (bytes: number) => void): Value {
+function storable(value: unknown, path: Path, take: Take): Value {
   take(1 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0))
   if (value === null || typeof value === 'boolean') return value
   if (typeof value === 'string') {
     if (value.isWellFormed()) return value
-    throw invalid(place, 'is text with half of a surrogate pair')
+    throw invalid(placeOf(path), 'is text with half of a surrogate pair')
   }
   if (typeof value === 'number' || typeof value === 'bigint') return value
-  if (typeof value !== 'object') throw invalid(place, `is ${typeof value}`)
+  if (typeof value !== 'object') throw invalid(placeOf(path), `is ${typeof value}`)
   if (value instanceof Uint8Array) return value
-  if (depth > DEPTH) throw invalid(withoutRounds(place), 'is nested too deeply, or contains itself')
-  if (Array.isArray(value))
-    return Array.from(value, (part, at) => storable(part, `${place}[${at}]`, depth + 1, take))
-  if (!isPlainObject(value))
-    return builtIn(value, place, (part, step) => storable(part, place + step, depth + 1, take))
+  if (path.length - 1 > DEPTH)
+    throw invalid(withoutRounds(placeOf(path)), 'is nested too deeply, or contains itself')
+  if (Array.isArray(value)) {
+    const items: Value[] = []
+    for (let at = 0; at < value.length; at++) items.push(storablePart(value[at], at, path, take))
+    return items
+  }
+  if (!isPlainObject(value)) return builtIn(value, path, take)
   const copy: Record<string, Value> = {}
-  for (const [name, part] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
+    const part = value[name]
     if (part === undefined) continue
     take(1 + name.length)
-    setOwn(copy, name, storable(part, `${place}.${name}`, depth + 1, take))
+    setOwn(copy, name, storablePart(part, name, path, take))
   }
   return copy
 }
 
+function storablePart(part: unknown, step: Path[number], path: Path, take: Take): Value {
+  path.push(step)
+  const copy = storable(part, path, take)
+  path.pop()
+  return copy
+}
+
+function placeOf([name, ...steps]: Path): string {
+  const written = steps.map((step) => {
+    if (typeof step === 'object') return `.${step.of}()[${step.at}]`
+    return typeof step === 'number' ? `[${step}]` : `.${step}`
+  })
+  return `${name}${written.join('')}`
+}
+
 /** Copies a Date, a Map or a Set. The `toString` tag also recognises one from another frame of the page, or behind a framework's Proxy. */
-function builtIn(value: object, place: string, inner: (part: unknown, step: string) => Value): Value {
+function builtIn(value: object, path: Path, take: Take): Value {
+  const inner = (part: unknown, of: 'keys' | 'values', at: number) =>
+    storablePart(part, { of, at }, path, take)
   switch (Object.prototype.toString.call(value)) {
     case '[object Date]': {
       const time = (value as Date).getTime()
-      if (Number.isNaN(time)) throw invalid(place, 'is an invalid Date')
+      if (Number.isNaN(time)) throw invalid(placeOf(path), 'is an invalid Date')
       return new Date(time)
     }
     case '[object Map]':
       return new Map(
         Array.from(value as Map<unknown, unknown>, ([key, item], at) => [
-          inner(key, `.keys()[${at}]`),
-          inner(item, `.values()[${at}]`)
+          inner(key, 'keys', at),
+          inner(item, 'values', at)
         ])
       )
     case '[object Set]':
-      return new Set(Array.from(value as Set<unknown>, (item, at) => inner(item, `.values()[${at}]`)))
+      return new Set(Array.from(value as Set<unknown>, (item, at) => inner(item, 'values', at)))
     default:
-      throw invalid(place, `is an instance of ${value.constructor?.name || 'a class'}`)
+      throw invalid(placeOf(path), `is an instance of ${value.constructor?.name || 'a class'}`)
   }
 }
 
@@ -134,7 +160,9 @@ const DEPTH = 100
 /** Bytes per call of `String.fromCharCode`, because the number of arguments is limited. */
 const PIECE = 4_096
 
+// Browsers from before 2025 lack the native base64 of Uint8Array, which is fifty times as fast.
 function toBase64(bytes: Uint8Array): string {
+  if (bytes.toBase64 !== undefined) return bytes.toBase64()
   let text = ''
   for (let from = 0; from < bytes.length; from += PIECE)
     text += String.fromCharCode(...bytes.subarray(from, from + PIECE))
@@ -150,6 +178,8 @@ export function fromBase64Url(text: string): Uint8Array<ArrayBuffer> {
 }
 
 function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  // Like `atob`, this reads anything as text.
+  if (Uint8Array.fromBase64 !== undefined) return Uint8Array.fromBase64(String(text))
   const characters = atob(text)
   // `Uint8Array.from` would first make an array of all characters, which takes ten times as long.
   const bytes = new Uint8Array(characters.length)

@@ -17,6 +17,16 @@ test('values have the same JSON at clients and nodes', async () => {
   )
 })
 
+test('bytes have the same JSON in a browser without native base64', (t) => {
+  const bytes = Uint8Array.from({ length: 10_000 }, (_, at) => at)
+  const { fromBase64 } = Uint8Array
+  t.mock.property(Uint8Array.prototype, 'toBase64', undefined as never)
+  t.after(() => Object.assign(Uint8Array, { fromBase64 }))
+  Object.assign(Uint8Array, { fromBase64: undefined })
+  assert.deepEqual(toJson(bytes, 'the value'), write(bytes))
+  assert.deepEqual(fromJson(write(bytes)), bytes)
+})
+
 test('what cannot be stored is named', () => {
   const loop: unknown[] = []
   loop.push(loop)
@@ -25,6 +35,10 @@ test('what cannot be stored is named', () => {
   for (const [value, message] of [
     [{ a: [1, { due: new Date(Number.NaN) }] }, /^the value\.a\[1\]\.due is an invalid Date; allowed are/],
     [new Map([[1, /a/]]), /^the value\.values\(\)\[0\] is an instance of RegExp/],
+    [
+      { a: [1], b: new Map([[new Set([1, () => 1]), 1]]) },
+      /^the value\.b\.keys\(\)\[0\]\.values\(\)\[1\] is/
+    ],
     [() => 1, /^the value is function/],
     [[undefined], /^the value\[0\] is undefined/],
     ['\ud800', /^the value is text with half of a surrogate pair/],
