@@ -75,6 +75,18 @@ it('has room for values that grow the most, at any depth', () => {
   }
 })
 
+it('writes long texts and bytes, and values that fill its buffer several times', () => {
+  const texts = ['a', 'ä€😀', '"\\\n\u0001', '\ufeff'].flatMap((part) =>
+    [60, 256, 257, 70_000].map((count) => part.repeat(count))
+  )
+  const bytes = [192, 193, 70_000].map((length) => Uint8Array.from({ length }, (_, at) => at))
+  for (const item of [...texts, ...bytes, 7n ** 100_000n]) assertSame({ before: 'é', item, after: [item] })
+  assertSame(Object.fromEntries(texts.map((text) => [text, 1])))
+  for (const item of ['\u0001'.repeat(256), '€'.repeat(85), new Uint8Array(192), 2n ** 800n, 1.5])
+    assertSame(Array(1_000).fill([[item]]))
+  assertSame(Array(70_000).fill([]))
+})
+
 it('writes damaged bytes as the decoder reads them, or leaves them to it', async () => {
   let written = 0
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 })

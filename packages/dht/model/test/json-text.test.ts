@@ -72,6 +72,10 @@ describe('parseJsonText', () => {
     ['{"a": 1e-400}', /1e-400, which would become 0/],
     ['{"a": {"b": 1, "\\u0062": 2}}', /repeats the name "b"/],
     ['{"__proto__": 1}', /__proto__/],
+    ['[{"\\u005f_proto__": 1}]', /named __proto__/],
+    ['{"a": {"b": ":"}, "c": {"b": 1}, "a": 2}', /repeats the name "a"/],
+    [`${'['.repeat(20_000)}{"a": 1, "a": 2}${']'.repeat(20_000)}`, /repeats the name "a"/],
+    ['[1,1E400 ]', /1E400, which is larger/],
     ['{“a”: 1}', /typographic quotes/],
     ["{'a': 1}", /the quote '/],
     ['{"a": [1, 2, ]}', /comma after the last item/],
@@ -98,6 +102,11 @@ describe('parseJsonText', () => {
     '1152921504606847000'
   ]
   for (const text of taken) it(`takes ${text}`, () => assert.equal(parse(text), Number(text)))
+
+  it('takes equal names in different objects, at any depth', () => {
+    const text = `${'{"a":{"b":1},"b":'.repeat(200)}"{"${'}'.repeat(200)}`
+    assert.deepEqual(parse(text), JSON.parse(text))
+  })
 
   it('is fast also for text that is made to be slow', () => {
     for (const part of ['\n', ',', ' , ', '"\\', '/', '0', '“'])

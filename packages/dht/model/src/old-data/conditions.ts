@@ -47,7 +47,7 @@ export function toLegacyRequest(request: ClientRequest): ClientRequest {
   if (restored !== undefined) writeRecord(writer, toLegacyRecord(restored))
   else if (request.op === 'put') writePut(writer, request)
   else writeDelete(writer, request)
-  return { op: 'put', key: request.key, value: writer.copied(), pin: CONDITIONAL_PIN }
+  return { op: 'put', key: request.key, value: writer.shared(), pin: CONDITIONAL_PIN }
 }
 
 /** The request that the put carries. Undefined for an ordinary put. */

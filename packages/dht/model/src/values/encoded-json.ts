@@ -64,13 +64,21 @@ const OPENING = {
 /** Spare bytes in the output buffer: more than any value writes, apart from its text, its bytes and its items. */
 const MARGIN = 128
 
+/** The output buffer, which is appended to the text when it is full. One value is written at a time. */
+const OUT = Buffer.allocUnsafeSlow(65_536)
+const OUT_WORDS = new DataView(OUT.buffer)
+
+/** Up to this length, a loop copies text faster than native code. Longer text bypasses the buffer. */
+const SHORT = 256
+
 class Writer {
   readonly #bytes: Uint8Array
   readonly #hasTypes: boolean
   #at = 0
   #values = 0
-  #out: Uint8Array
-  #words: DataView
+  /** The JSON that precedes the output buffer. */
+  #json = ''
+  /** Bytes in the output buffer. */
   #length = 0
   /** AS_OBJECT or AS_PAIRS at the position of each Map that has been looked at. */
   #shapes: Uint8Array | undefined
@@ -79,14 +87,13 @@ class Writer {
     // `subarray` of a Buffer is slow.
     this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
     this.#hasTypes = hasTypes
-    this.#out = new Uint8Array(4 * bytes.length)
-    this.#words = new DataView(this.#out.buffer)
   }
 
   all(): WrittenJson {
     this.#value(0)
     if (this.#at !== this.#bytes.length) throw UNUSUAL
-    return { text: Buffer.from(this.#out.buffer).toString('utf8', 0, this.#length), values: this.#values }
+    this.#flush()
+    return { text: this.#json, values: this.#values }
   }
 
   // ── values ──
@@ -129,6 +136,11 @@ class Writer {
   #text(): void {
     const start = this.#take(this.#head(MAJOR.text))
     const [bytes, end] = [this.#bytes, this.#at]
+    if (end - start > SHORT) {
+      const text = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString()
+      this.#append(JSON.stringify(text))
+      return
+    }
     // The longest escape has six characters.
     this.#reserve(6 * (end - start))
     this.#byte(QUOTE)
@@ -142,10 +154,8 @@ class Writer {
 
   #base64(): void {
     const start = this.#take(this.#head(MAJOR.bytes))
-    const text = base64Of(this.#bytes, start, this.#at)
-    this.#reserve(text.length)
     this.#literal(OPENING.bytes)
-    this.#ascii(text)
+    this.#longAscii(base64Of(this.#bytes, start, this.#at))
     this.#close(QUOTE)
   }
 
@@ -214,11 +224,9 @@ class Writer {
 
   #bigint(start: number, isNegative: boolean): void {
     const from = this.#take(this.#head(MAJOR.bytes))
-    // A byte gives fewer than three digits.
-    this.#reserve(3 * (this.#at - from))
     this.#literal(OPENING.bigint)
     // A number holds six bytes exactly.
-    if (this.#at - from > 6) this.#ascii(String(this.#decoded(start)))
+    if (this.#at - from > 6) this.#longAscii(String(this.#decoded(start)))
     else this.#integer(isNegative ? -1 - this.#unsigned(from) : this.#unsigned(from))
     this.#close(QUOTE)
   }
@@ -374,15 +382,30 @@ class Writer {
   // ── writing ──
 
   #reserve(bytes: number): void {
-    if (this.#length + bytes + MARGIN <= this.#out.length) return
-    const larger = new Uint8Array(4 * this.#length + bytes + MARGIN)
-    larger.set(this.#out.subarray(0, this.#length))
-    this.#out = larger
-    this.#words = new DataView(larger.buffer)
+    if (this.#length + bytes + MARGIN > OUT.length) this.#flush()
+  }
+
+  #flush(): void {
+    this.#json += OUT.toString('utf8', 0, this.#length)
+    this.#length = 0
+  }
+
+  #append(json: string): void {
+    this.#flush()
+    this.#json += json
+  }
+
+  /** Like `ascii`, for text of any length. */
+  #longAscii(text: string): void {
+    if (text.length > SHORT) this.#append(text)
+    else {
+      this.#reserve(text.length)
+      this.#ascii(text)
+    }
   }
 
   #byte(byte: number): void {
-    this.#out[this.#length++] = byte
+    OUT[this.#length++] = byte
   }
 
   /** Ends a form such as `{"$bytes":"…"}`. */
@@ -396,13 +419,13 @@ class Writer {
   }
 
   #literal({ length, words }: Literal): void {
-    for (let at = 0; at < words.length; at++) this.#words.setInt32(this.#length + 4 * at, words[at] as number)
+    for (let at = 0; at < words.length; at++) OUT_WORDS.setInt32(this.#length + 4 * at, words[at] as number)
     this.#length += length
   }
 
   #digits(integer: number, count: number): void {
     for (let at = count - 1, rest = integer | 0; at >= 0; at--, rest = over(rest, 10))
-      this.#out[this.#length + at] = ZERO + (rest % 10)
+      OUT[this.#length + at] = ZERO + (rest % 10)
     this.#length += count
   }
 

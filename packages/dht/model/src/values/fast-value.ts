@@ -148,14 +148,11 @@ function writeText(text: string): boolean {
 
 const UTF8 = /* @__PURE__ */ new TextEncoder()
 
-/** The text is written behind room for the longest head, and moved when its length is known. */
 function writeLongText(text: string): true {
-  reserve(5 + 3 * text.length)
-  const start = writeAt + 5
-  const { written } = UTF8.encodeInto(text, target.subarray(start))
-  writeHead(MAJOR.text, written)
-  target.copyWithin(writeAt, start, start + written)
-  writeAt += written
+  const length = Buffer.byteLength(text)
+  writeHead(MAJOR.text, length)
+  reserve(length)
+  writeAt += UTF8.encodeInto(text, target.subarray(writeAt)).written
   return true
 }
 

@@ -94,7 +94,8 @@ export function startOfProperty(text: string, name: string, most: number): numbe
   return undefined
 }
 
-function endOfString(text: string, start: number): number {
+/** The position of the quote that closes the string. An odd number of backslashes escapes a quote. */
+export function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
     let from = end
     while (text.charCodeAt(from - 1) === BACKSLASH) from--

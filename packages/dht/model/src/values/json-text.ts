@@ -6,6 +6,7 @@
 //
 // A number with a fraction or an exponent is rounded to the nearest double, as usual, unless the caller asks for `exact` fractions.
 import { ModelError } from '../errors.ts'
+import { endOfString } from './json-outline.ts'
 
 type Fractions = 'rounded' | 'exact'
 
@@ -24,74 +25,77 @@ export function parseJsonText(text: string, what: string, fractions: Fractions =
       `${what} is not JSON: ${(error as Error).message}${cause === undefined ? '' : `; ${cause}`}`
     )
   }
-  checkLosses(text, what, fractions)
+  // If the text has more names than the result, one is repeated. Only then are they compared.
+  if (checkNumbers(text, what, fractions) !== namesIn(json, 0)) checkNames(text, what)
   return json
 }
 
-/** One level of nesting: the names of the object so far, and whether a name comes next. Only a second name needs a Set. */
-interface Level {
-  readonly isObject: boolean
-  names: Set<string> | string | undefined
-  nameIsNext: boolean
-}
+const [QUOTE, MINUS, ZERO, NINE, COLON] = [0x22, 0x2d, 0x30, 0x39, 0x3a]
+const [SPACE, COMMA, CLOSE_ARRAY, CLOSE_OBJECT] = [0x20, 0x2c, 0x5d, 0x7d]
 
-/** A number that a double cannot hold exactly has 16 digits, or an exponent. */
-const MAY_LOSE_PRECISION = /[\d.]{16}|\d[eE]/
+/** A number that a double cannot hold exactly has this many digits, or an exponent. */
+const INEXACT_DIGITS = 16
 
-// The text is valid JSON, so only strings, brackets and numbers need to be checked.
-function checkLosses(text: string, what: string, fractions: Fractions): void {
-  const mayLosePrecision = MAY_LOSE_PRECISION.test(text)
-  if (!mayLosePrecision && !text.includes('{')) return
-  const levels: Level[] = []
+/** @param text valid JSON @returns how many names of properties the text has */
+function checkNumbers(text: string, what: string, fractions: Fractions): number {
+  let names = 0
   for (let at = 0; at < text.length; at++) {
-    const top = levels.at(-1)
-    const character = text[at] as string
-    switch (character) {
-      case '{':
-      case '[':
-        levels.push({ isObject: character === '{', names: undefined, nameIsNext: character === '{' })
-        break
-      case '}':
-      case ']':
-        levels.pop()
-        break
-      case ',':
-        if (top !== undefined) top.nameIsNext = top.isObject
-        break
-      case '"': {
-        const end = endOfString(text, at)
-        if (top?.nameIsNext === true) {
-          const written = text.slice(at + 1, end)
-          const name = written.includes('\\') ? (JSON.parse(`"${written}"`) as string) : written
-          checkName(name, top, what)
-          top.nameIsNext = false
-        }
-        at = end
-        break
-      }
-      default:
-        if (mayLosePrecision && (character === '-' || (character >= '0' && character <= '9'))) {
-          const number = numberAt(text, at)
-          if (MAY_LOSE_PRECISION.test(number)) checkNumber(number, what, fractions)
-          at += number.length - 1
-        }
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = endOfString(text, at)
+    else if (code === COLON) names++
+    else if (code === MINUS || (code >= ZERO && code <= NINE)) {
+      const start = at
+      let hasExponent = false
+      while (isInNumber(text.charCodeAt(at + 1))) hasExponent = text.charCodeAt(++at) > NINE || hasExponent
+      if (hasExponent || at + 1 - start >= INEXACT_DIGITS)
+        checkNumber(text.slice(start, at + 1), what, fractions)
     }
   }
+  return names
 }
 
-const NUMBER = /[-+.\deE]+/y
-
-function numberAt(text: string, start: number): string {
-  NUMBER.lastIndex = start
-  NUMBER.test(text)
-  return text.slice(start, NUMBER.lastIndex)
+function isInNumber(code: number): boolean {
+  return code > SPACE && code !== COMMA && code !== CLOSE_ARRAY && code !== CLOSE_OBJECT
 }
 
-function checkName(name: string, level: Level, what: string): void {
-  if (name === '__proto__') throw invalid(`${what} has a property named __proto__`)
-  const names = typeof level.names === 'string' ? new Set<string>().add(level.names) : level.names
-  if (names?.has(name)) throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
-  level.names = names?.add(name) ?? name
+/** Deeper nesting could exhaust the stack. */
+const COUNTED_DEPTH = 100
+
+/** How many properties the parsed JSON has, at all levels. NaN if `checkNames` has to look at them. */
+function namesIn(json: unknown, depth: number): number {
+  if (typeof json !== 'object' || json === null) return 0
+  if (depth > COUNTED_DEPTH) return Number.NaN
+  let names = 0
+  if (Array.isArray(json)) for (const item of json) names += namesIn(item, depth + 1)
+  else
+    for (const name of Object.keys(json))
+      names += name === '__proto__' ? Number.NaN : 1 + namesIn(json[name as keyof object], depth + 1)
+  return names
+}
+
+/** @param text valid JSON */
+function checkNames(text: string, what: string): void {
+  // The names so far of each object that is open. Only a second name needs a Set.
+  const levels: (Set<string> | string | undefined)[] = []
+  let [start, end] = [0, 0]
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at]
+    if (character === '{') levels.push(undefined)
+    else if (character === '}') levels.pop()
+    else if (character === '"') {
+      start = at
+      end = endOfString(text, start)
+      at = end
+    } else if (character === ':') {
+      const written = text.slice(start + 1, end)
+      const name = written.includes('\\') ? (JSON.parse(`"${written}"`) as string) : written
+      if (name === '__proto__') throw invalid(`${what} has a property named __proto__`)
+      const before = levels.pop()
+      const names = typeof before === 'string' ? new Set([before]) : before
+      if (names?.has(name)) throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
+      levels.push(names?.add(name) ?? name)
+    }
+  }
 }
 
 function checkNumber(written: string, what: string, fractions: Fractions): void {
@@ -122,17 +126,6 @@ function isRounded(written: string, number: number): boolean {
 function digitsOf(whole: string): string {
   // Without the lookbehind, a run of zeros inside the number would take quadratic time.
   return whole.replace(/^-|(?<!0)0+$/g, '')
-}
-
-function endOfString(text: string, start: number): number {
-  for (let end = start; ;) {
-    end = text.indexOf('"', end + 1)
-    if (end < 0) return text.length
-    // A quote is a part of the string if the number of backslashes before it is odd.
-    let from = end
-    while (text[from - 1] === '\\') from--
-    if ((end - from) % 2 === 0) return end
-  }
 }
 
 /** Frequent mistakes outside of strings: a pattern for each, and the explanation. */

@@ -17,7 +17,7 @@ import {
   writeJson
 } from './json-format.ts'
 import { parseJsonText } from './json-text.ts'
-import { type EncodedValue, encodeValue, type Value } from './value.ts'
+import { type EncodedValue, encodeValue, unshared, type Value } from './value.ts'
 
 const TAGGED: JsonWriter = { base64: base64Of }
 const PLAIN: JsonWriter = { base64: base64Of, builtIn: plain }
@@ -159,7 +159,8 @@ function bigintOf(text: unknown): bigint {
 
 function bytesOf(text: unknown): Uint8Array {
   if (typeof text === 'string' && text.length % 4 === 0) {
-    const bytes = new Uint8Array(Buffer.from(text, 'base64'))
+    const { buffer, byteOffset, length } = Buffer.from(text, 'base64')
+    const bytes = unshared(new Uint8Array(buffer, byteOffset, length))
     const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
     // The decoder skips characters that are not base64, but accepts the two of base64url.
     if (bytes.length === (text.length / 4) * 3 - padding && !text.includes('-') && !text.includes('_'))
