@@ -315,6 +315,14 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '1 min',
     load: () => import('./suites/topics.ts')
   },
+  breadth: {
+    what: 'the CPU time of every feature through each interface, at two sizes, beside etcd if it is installed; needs Linux',
+    takes: '6 min',
+    input: 'rows, and interfaces of library,client,http,command,etcd; a choice is not kept',
+    isPart: (input) => input !== undefined,
+    heading: 'Every feature',
+    load: () => import('./suites/breadth.ts')
+  },
   duel: {
     what: 'requests for the same CPU beside another version or etcd, with both clusters on one core at the same time; needs Linux',
     takes: '15 min',

@@ -23,7 +23,7 @@ const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts', 'test/
 
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
-  'benchmarks/test/{bittorrent,compare,duel,failures,figures,keys,quick,scale,soak}.test.ts',
+  'benchmarks/test/{bittorrent,breadth,compare,duel,failures,figures,keys,quick,scale,soak}.test.ts',
   'examples/!(counter|password|recursive-get|self-destruct)/simulated.test.ts',
   'examples/{shopping-cart/cart,test/money,test/strangers}.test.ts',
   'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',

@@ -1,0 +1,70 @@
+// What a row of the suite `breadth` consists of, and how it is measured.
+import { median } from '../figures.ts'
+import { cpuMicrosOf, cpuSecondsOf } from '../network/usage.ts'
+import { repeatFor } from '../requests.ts'
+import type { InterfaceName, Subject, Verbs } from './interfaces.ts'
+
+/** A row at one size, through one interface. */
+export interface Trial extends Required<Omit<Subject, 'halley' | 'pids'>> {
+  readonly size: number
+  /** No other trial has this name. It is valid as a key, a prefix, and the name of a class. */
+  readonly name: string
+  /** Its end follows the measurement, so it also takes the checks that should not be timed. */
+  readonly stack: AsyncDisposableStack
+  /** The processes that count. A row adds those that it starts. */
+  readonly pids: number[]
+  readonly halley: NonNullable<Subject['halley']>
+}
+
+/** What is timed. It checks its result, and leaves the size as it is. @param turn counts from 1 */
+export type Act = (turn: number) => Promise<unknown>
+
+export interface Row<Verb extends keyof Verbs = keyof Verbs> {
+  /** N stands for the size. */
+  readonly what: string
+  readonly size: number
+  /** Whether the work that the user asks for grows with the size. */
+  readonly work: 'constant' | 'linear'
+  /** The row runs through each interface that has this verb. */
+  readonly verb: Verb
+  /** An interface that has the verb, but would take minutes. */
+  readonly skips?: InterfaceName
+  /** The act runs only once, on a new system. */
+  readonly isCold?: true
+  /** The row whose figures for etcd are the baseline, if etcd lacks the verb. */
+  readonly beside?: string
+  prepare(verb: Verbs[Verb], trial: Trial): Promise<Act>
+}
+
+/** Infers the type of the verb. */
+export const row = <Verb extends keyof Verbs>(definition: Row<Verb>) => definition as unknown as Row
+
+export interface Pace {
+  readonly warmUpMs: number
+  readonly roundMs: number
+  readonly rounds: number
+}
+
+/** CPU time so far: of this process, of the commands that it has run, and of these processes. */
+function cpuMsOf(pids: readonly number[]): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system + cpuMicrosOf(pids)) / 1_000 + 1_000 * cpuSecondsOf(process.pid, 'children')
+}
+
+/** The milliseconds of CPU for one act, at each size. The sizes take turns, so that noise hits them alike. */
+export async function measure(sizes: readonly { act: Act; pids: readonly number[] }[], pace: Pace) {
+  const sides = sizes.map((side) => ({ ...side, turns: 0, samples: [] as number[] }))
+  const repeat = async (side: (typeof sides)[number], ms: number): Promise<number> => {
+    const end = performance.now() + ms
+    await side.act(++side.turns)
+    return 1 + (await repeatFor(end - performance.now(), 1, () => side.act(++side.turns)))
+  }
+  if (pace.warmUpMs > 0) for (const side of sides) await repeat(side, pace.warmUpMs)
+  for (let round = 0; round < pace.rounds; round++)
+    for (const side of sides) {
+      const before = cpuMsOf(side.pids)
+      const acts = await repeat(side, pace.roundMs)
+      side.samples.push((cpuMsOf(side.pids) - before) / acts)
+    }
+  return sides.map(({ samples }) => median(samples))
+}
