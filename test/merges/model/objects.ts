@@ -145,13 +145,12 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
   if (live.length > 1 && changes.some((one) => one.do === 'lifetime'))
     throw new Unpredicted('a lifetime that is set during a conflict')
   const touched = changes.flatMap((one) => ('name' in one ? one.name : []))
-  return copy.map((version) => {
-    if (version === target) return changed
-    // Siblings share the timers that a request sets or clears.
+  // Siblings share the timers that a request sets or clears.
+  const shared = { kind: 'merge', cause: 'shared', touched } as const
+  return copy.map((old) => {
+    const version = old === target ? changed : old
     let { timers } = version
     for (const name of touched) timers = withTimer(timers, name, changed.timers[name])
-    return touched.length > 0
-      ? after({ ...version, timers }, { kind: 'merge', cause: 'shared', touched })
-      : version
+    return touched.length > 0 ? after({ ...version, timers }, shared) : version
   })
 }

@@ -153,6 +153,11 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
     applied.add('onMerge decided')
     return [onMerge(merged, [a, b])]
   }
+  const [own, longest] = [merged, lasting].map(({ rest }) => rest.replication?.lifetime)
+  if (!isDeepStrictEqual(own, longest) && a.lastBeat === b.lastBeat && a.lastBeat < Infinity)
+    throw new Unpredicted('two lifetimes that end in the same beat')
+  if (!isDeepStrictEqual(own, longest) && a.lastBeat !== b.lastBeat)
+    merged.rest = { ...merged.rest, replication: longest === undefined ? {} : { lifetime: longest } }
   applied.add(changesRest(a) || changesRest(b) ? 'fields merged beside a change' : 'fields merged by type')
   return [merged]
 }
@@ -171,6 +176,8 @@ function siblings(a: Side, b: Side): Version[] {
       const isOwn = name === 'once' && (!touches(other, name) || touches(own, name) || hasRun(other))
       if (!isOwn) timers = withTimer(timers, name, due)
     }
+    // A sibling that only ticks have written runs no timers.
+    if (!hasWritten(own) && hasWritten(other)) timers = withTimer(timers, 'once', undefined)
     return { ...own, timers, lastBeat }
   }
   return [share(a, b), share(b, a)]

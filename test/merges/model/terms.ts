@@ -55,7 +55,7 @@ export interface Rest {
   readonly n: number
   readonly plan?: number
   readonly total?: number
-  readonly replication?: { readonly lifetime: Lifetime }
+  readonly replication?: { readonly lifetime?: Lifetime }
 }
 
 export type Timers = Readonly<Partial<Record<TimerName, number>>>

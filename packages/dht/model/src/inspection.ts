@@ -2,6 +2,7 @@
 import type { OutboxSummary } from './mail.ts'
 import { sameContent } from './record/reconcile.ts'
 import type { Sibling } from './record/record.ts'
+import { byWriteTime } from './record/siblings.ts'
 import { sameTimers } from './record/timer.ts'
 import type { VersionSummary } from './response.ts'
 
@@ -36,9 +37,13 @@ export function withoutSends({ size }: OutboxSummary): OutboxSummary {
   return { size, waiting: [], failed: [] }
 }
 
-/** Two coordinators may store equal versions, as when both merge. Readers see them as one, so only the last is listed, unless their timers differ. */
+/**
+ * Two coordinators may store equal versions, as when both merge. Readers see only the latest, so only
+ * that one is listed, unless their timers differ.
+ */
 export function withoutEquals(versions: readonly Sibling[]): Sibling[] {
   const areEqual = (a: Sibling, b: Sibling): boolean =>
     sameContent(a, b) && sameTimers(a.timers, b.timers) && a.ownership?.key === b.ownership?.key
-  return versions.filter((version, at) => !versions.slice(at + 1).some((later) => areEqual(version, later)))
+  const byTime = versions.toSorted(byWriteTime)
+  return versions.filter((version) => byTime.findLast((other) => areEqual(version, other)) === version)
 }

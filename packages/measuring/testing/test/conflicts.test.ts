@@ -1,6 +1,7 @@
 // Versions that nothing merges: when they conflict, what requests do meanwhile, and what resolves them.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { showDot } from '@halley/model'
 import { createOperatorKey } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import type { TestNode } from '../src/index.ts'
@@ -114,6 +115,23 @@ describe('plain values', () => {
       assert.equal((await first.inspect('k')).stuck, undefined)
     })
 
+  for (const order of ['left first', 'right first'])
+    test(`that are equal have the same version in a get and an inspection (${order})`, async () => {
+      await using sides = await twoSides(undefined)
+      await sides.split()
+      const nodes = [sides.left, sides.right]
+      for (const node of order === 'left first' ? nodes : nodes.toReversed()) {
+        await node.set('k', 'same')
+        await sides.network.advance('1s')
+      }
+      await sides.heal()
+      const { versions } = await sides.left.inspect('k')
+      assert.deepEqual(
+        versions.map(({ dot }) => showDot(dot)),
+        [(await sides.left.get('k')).version]
+      )
+    })
+
   test('conflict if one has a context, until a put has the context of both', async () => {
     await using sides = await crossed(undefined, async (node, at) =>
       node.put('k', { value: 'same', ...(at === 1 && { context: (await node.get('k')).context }) })
@@ -152,7 +170,30 @@ describe('plain values', () => {
   })
 })
 
+for (const setter of [1, 2])
+  test(`a merge keeps the \`replication\` of side ${setter} if the other's lifetime is no longer`, async () => {
+    const code = `export default {
+      n: crdt.counter(),
+      onUpdate({ add }) { if (add === ${setter}) this.replication = { lifetime: null }; else this.n++ }
+    }`
+    await using sides = await crossed(code, add)
+    assert.deepEqual(await sides.answers(), [{ n: 1, replication: { lifetime: null } }])
+  })
+
 describe('during a conflict', () => {
+  for (const setter of [1, 2])
+    test(`a one-shot timer that side ${setter} has set runs once in each sibling`, async () => {
+      const code = `export default {
+        n: 0,
+        onUpdate({ add }) { this.n += add; if (add === ${setter}) comet.setTimer('own', { after: '5m' }) },
+        onTimer() { this.n += 100 },
+        onGet() { return this.n }
+      }`
+      await using sides = await crossed(code, add)
+      await sides.network.advance('10m')
+      await assertConflict(sides, [101, 102])
+    })
+
   test('updates go to the latest sibling, unless they answer or are refused', async () => {
     await using sides = await crossed(counter(), add)
     for (const node of [sides.left, sides.right, sides.left]) {

@@ -44,8 +44,12 @@ export function ownQuorum(record: ObjectRecord): Quorum | undefined {
 /** The versions that are neither deleted nor expired at `now`: remnants first, and the latest write last. */
 export function liveSiblings(record: ObjectRecord, now: number): readonly Sibling[] {
   const live = reconciledSiblings(record).filter((version) => isLive(version, now))
+  return live.length < 2 ? live : live.sort(byWriteTime)
+}
+
+export function byWriteTime(a: Sibling, b: Sibling): number {
   const timeOf = (version: Sibling): number => (isRemnant(version) ? -1 : clientTimeOf(version))
-  return live.length < 2 ? live : live.sort((a, b) => timeOf(a) - timeOf(b))
+  return timeOf(a) - timeOf(b)
 }
 
 /** Whether the versions are plain values of which the latest is the value. */

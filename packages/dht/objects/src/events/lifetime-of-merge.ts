@@ -30,8 +30,11 @@ export function withLongestLifetime(
   members: readonly Sibling[]
 ): EncodedValue {
   const end = (member: Sibling): number => ownEnd(facts, [member]) ?? Number.POSITIVE_INFINITY
-  const lifetime = lifetimeOf(members.reduce((a, b) => (end(a) > end(b) ? a : b)))
-  const properties = areEqual(lifetimeOf({ state }), lifetime) ? undefined : propertiesOf({ state })
+  const latest = Math.max(...members.map(end))
+  const longest = members.filter((member) => end(member) === latest).map(lifetimeOf)
+  const lifetime = longest.at(-1)
+  const isLongest = longest.some((one) => areEqual(lifetimeOf({ state }), one))
+  const properties = isLongest ? undefined : propertiesOf({ state })
   if (properties === undefined) return state
   const { lifetime: _, ...others } = unlessInvalid(() => choiceOf({ state })) ?? {}
   const replication = { ...others, ...defined({ lifetime }) }
