@@ -82,9 +82,9 @@ function compareObject(first: Code, trace: readonly Entry[], outcomes: Set<Outco
     const expected: (Seen | string)[] = []
     /** Merges the siblings, runs the timers that are due by then, and merges what they have changed. */
     const calm = (copy: Copy, offset: number): Copy[] =>
-      settle(copy, applied)
+      settle(copy, now.beat, applied)
         .flatMap((settled) => runTimers(settled, timeOf(now.beat, offset), now))
-        .flatMap((ticked) => settle(ticked, applied))
+        .flatMap((ticked) => settle(ticked, now.beat, applied))
 
     possible = possible.flatMap(({ sides, saved }): Possibility[] => {
       if (entry.is === 'fault') return []

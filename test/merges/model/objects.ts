@@ -1,7 +1,7 @@
 // The model of one side's copy of an object with code: what requests and time do to its siblings.
 // A function returns several results where the manual leaves a choice.
 import { mergeFields, NO_FIELDS, restoreFields } from './fields.ts'
-import { mergePair, type Rule, Unpredicted } from './rules.ts'
+import { areSeparate, mergePair, type Rule, Unpredicted } from './rules.ts'
 import { beatOf, type Change, type Code, type Request, type Seen } from './terms.ts'
 import {
   after,
@@ -35,21 +35,26 @@ export function seenOf(copy: Copy, beat: number): Seen {
   return { versions, isConflict: live.length > 1 }
 }
 
+const ORDERS = 2_000
+
 /** Merges pairs until none merges any more. Three sides may meet in any order. */
-export function settle(copy: Copy, applied: Set<Rule>, staysApart = false): Copy[] {
+export function settle(copy: Copy, beat: number, applied: Set<Rule>, staysApart = false): Copy[] {
   const results: Copy[] = []
   const siblings = [...copy]
   for (let i = 0; i < copy.length; i++)
     for (let j = i + 1; j < copy.length; j++) {
-      const pair = mergePair(siblings[i]!, siblings[j]!, applied, staysApart)
+      const pair = mergePair(siblings[i]!, siblings[j]!, beat, applied, staysApart)
       if (pair.length === 1)
-        results.push(...settle([...siblings.toSpliced(j, 1).toSpliced(i, 1), ...pair], applied, staysApart))
+        results.push(
+          ...settle([...siblings.toSpliced(j, 1).toSpliced(i, 1), ...pair], beat, applied, staysApart)
+        )
       else [siblings[i], siblings[j]] = pair as [Version, Version]
+      if (results.length > ORDERS) throw new Unpredicted('too many orders in which versions can merge')
     }
   if (results.length === 0) return [siblings]
   // While two versions conflict, the others need not merge.
   const remains = !staysApart && results.every((result) => result.length > 1)
-  return remains ? [...results, ...settle(copy, new Set(), true)] : results
+  return remains ? [...results, ...settle(copy, beat, new Set(), true)] : results
 }
 
 /** Runs the timers that are due. Each sibling runs its one-shot timer, and one the repeating timer. */
@@ -148,6 +153,7 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
   // Siblings share the timers that a request sets or clears.
   const shared = { kind: 'merge', cause: 'shared', touched } as const
   return copy.map((old) => {
+    if (areSeparate(old, target)) return old
     const version = old === target ? changed : old
     let { timers } = version
     for (const name of touched) timers = withTimer(timers, name, changed.timers[name])

@@ -43,16 +43,21 @@ interface Side extends Version {
  * @param staysApart whether other versions conflict, so that changes of both sides need not merge
  * @returns one version if they merge, and otherwise the two siblings
  */
-export function mergePair(one: Version, other: Version, applied: Set<Rule>, staysApart: boolean): Version[] {
+export function mergePair(
+  one: Version,
+  other: Version,
+  beat: number,
+  applied: Set<Rule>,
+  staysApart: boolean
+): Version[] {
   if (one.events.isSupersetOf(other.events)) return [one]
   if (other.events.isSupersetOf(one.events)) return [other]
   const [a, b] = [sideOf(one, other), sideOf(other, one)]
   if (a.isDeleted && b.isDeleted) return [{ ...one, events: eventsOf([one, other]) }]
-  const haveEqualEnds = a.lastBeat === b.lastBeat && isDeepStrictEqual(a.timers, b.timers)
-  if (!a.isDeleted && !b.isDeleted && !haveEqualEnds && [...a.news, ...b.news].some(isFreshStart))
-    throw new Unpredicted('the timers or the lifetime of a separate object')
   if (a.isDeleted) return [againstDeletion(a, b, applied)]
   if (b.isDeleted) return [againstDeletion(b, a, applied)]
+  const unexpired = [one, other].filter(({ lastBeat }) => lastBeat >= beat)
+  if (areSeparate(a, b) && unexpired.length === 1) return unexpired
   // A tick survives neither a deletion nor a restore.
   if ((has(a, 'deletion') || has(a, 'restore')) && !hasWritten(b)) return [one]
   if ((has(b, 'deletion') || has(b, 'restore')) && !hasWritten(a)) return [other]
@@ -62,7 +67,7 @@ export function mergePair(one: Version, other: Version, applied: Set<Rule>, stay
     applied.add('codes differ')
     return siblings(a, b)
   }
-  if ([...a.news, ...b.news].some(isFreshStart)) throw new Unpredicted('a deploy of a separate object')
+  if (areSeparate(a, b)) throw new Unpredicted('a deploy of a separate object')
   return has(a, 'upgrade') ? catchUp(a, b, applied, staysApart) : catchUp(b, a, applied, staysApart)
 }
 
@@ -82,6 +87,12 @@ function sideOf(own: Version, other: Version): Side {
 }
 
 const isFreshStart = ({ kind }: Event) => kind === 'creation' || kind === 'restore'
+
+/** Whether a creation or a restore has started one of the versions without the other. */
+export function areSeparate(a: Version, b: Version): boolean {
+  return [...a.events.symmetricDifference(b.events)].some(isFreshStart)
+}
+
 const has = ({ news }: Side, kind: Event['kind']) => news.some((event) => event.kind === kind)
 const hasWritten = ({ news }: Side) => news.some(({ kind }) => kind !== 'tick' && kind !== 'merge')
 const touches = ({ news }: Side, name: TimerName) => news.some(({ touched }) => touched?.includes(name))
@@ -164,6 +175,7 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
 
 /** Siblings keep their states, but the rules for timers and the lifetime apply to them too. */
 function siblings(a: Side, b: Side): Version[] {
+  if (areSeparate(a, b)) return [a, b]
   if (!touches(a, 'repeat') && !touches(b, 'repeat') && a.timers.repeat !== b.timers.repeat)
     throw new Unpredicted('a repeating timer that one sibling has run')
   const writers = [a, b].filter(({ changes }) => changes.length > 0)
@@ -191,7 +203,7 @@ function combine(a: Side, b: Side, kept: Side, applied: Set<Rule>): Version {
 }
 
 function mergeTimer(a: Side, b: Side, name: TimerName, applied: Set<Rule>): number | undefined {
-  const touching = [a, b].filter((side) => touches(side, name))
+  const touching = [a, b].filter((side) => touches(side, name) || areSeparate(a, b))
   if (touching.length === 1 && !(name === 'once' && hasRun(touching[0]!))) return touching[0]!.timers[name]
   const pending = [a, b].filter(({ timers }) => timers[name] !== undefined)
   const dues = pending.map(({ timers }) => timers[name]!)
