@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'
-import { FRAME } from '../../src/topics/swarm/wire.ts'
+import { FRAME, PAYLOAD_BYTES, payloadsOf } from '../../src/topics/swarm/wire.ts'
 import { record, SwarmWorld, stateOf } from './swarm-world.ts'
 import { MINUTE, SECOND } from './world.ts'
 
@@ -277,5 +277,82 @@ test('whenever a move, a leave, a destroy or a cut happens, a reader gets a pref
         assert.ok(writer.hasEnded && bytes.length === writer.written, `seed ${seed}`)
       if (!isRough) assert.ok(bytes.length >= writer.owed, `seed ${seed}`)
     }
+  }
+})
+
+test('a reader of whole messages learns at once that its peer has left in the middle of one', async () => {
+  const world = new SwarmWorld()
+  const { near, far } = await world.pair()
+  near.on('readable', () => near.read(10))
+  far.write('half')
+  await world.pass(100)
+  far.destroy()
+  await world.pass(100)
+  assert.equal(stateOf(near), 'the peer has closed the socket')
+})
+
+test('the bytes of a peer that has gone wait 20 s for each read, and leave no timer after a leave', async () => {
+  for (const leaves of [false, true]) {
+    const world = new SwarmWorld()
+    const { ann, ben, near, far } = await world.pair()
+    far.write('abc')
+    await world.outcome(ben.leave())
+    await world.pass(15 * SECOND)
+    assert.equal(`${near.read(1)}`, 'a')
+    await world.pass(15 * SECOND)
+    assert.equal(stateOf(near), 'open')
+    if (leaves) await world.outcome(ann.leave())
+    assert.equal(world.timers.size === 0, leaves)
+    await world.pass(6 * SECOND)
+    assert.equal(stateOf(near), leaves ? 'open' : 'the peer has left the topic')
+  }
+})
+
+test('traffic postpones a timeout, and a socket that has closed has none', async () => {
+  const world = new SwarmWorld()
+  const { ann, ben, near, far } = await world.pair()
+  let timeouts = 0
+  near.setTimeout(10 * SECOND).on('timeout', () => timeouts++)
+  await world.pass(8 * SECOND)
+  far.write('x')
+  await world.pass(8 * SECOND)
+  assert.equal(timeouts, 0)
+  await world.pass(30 * SECOND)
+  assert.equal(timeouts, 1)
+  near.setTimeout(MINUTE)
+  await world.outcome(Promise.all([ann.leave(), ben.leave()]))
+  near.setTimeout(MINUTE)
+  assert.equal(world.timers.size, 0)
+})
+
+test('small writes of one turn share their frames', async () => {
+  const world = new SwarmWorld()
+  const { near, far } = await world.pair()
+  const [reading, before] = [record(far), world.ends[0]!.sentBytes]
+  for (let at = 0; at < 1_000; at++) near.write(FILE.subarray(10 * at, 10 * at + 10))
+  await world.pass(SECOND)
+  assert.deepEqual(reading.bytes(), FILE.subarray(0, 10_000))
+  assert.ok(world.ends[0]!.sentBytes - before < 10_100)
+})
+
+test('the pause before a redial does not grow while each socket has a question and an answer', async () => {
+  const world = new SwarmWorld()
+  const [ann, ben] = [await world.join('ann', { accept: false }), await world.join('ben', { dial: false })]
+  ann.on('peer', (socket) => socket.end('question').resume())
+  ben.on('peer', (socket) => socket.pipe(socket))
+  await world.pass(20 * SECOND)
+  assert.ok(ann.sockets.length >= 15, `${ann.sockets.length} sockets`)
+})
+
+test('chunks of any sizes fill their payloads', () => {
+  const prng = createPrng('payloads')
+  const sizes = [0, 1, 10, PAYLOAD_BYTES - 1, PAYLOAD_BYTES, PAYLOAD_BYTES + 1, 2 * PAYLOAD_BYTES]
+  for (let round = 0; round < 100; round++) {
+    let at = 0
+    const next = () => FILE.subarray(at, (at += sizes[Math.floor(prng.next() * sizes.length)]!))
+    const payloads = [...payloadsOf(Array.from({ length: round % 6 }, next))]
+    assert.ok(Buffer.concat(payloads).equals(FILE.subarray(0, at)))
+    assert.equal(payloads.length, Math.ceil(at / PAYLOAD_BYTES))
+    assert.ok(payloads.every(({ length }) => length <= PAYLOAD_BYTES))
   }
 })

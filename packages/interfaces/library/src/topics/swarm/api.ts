@@ -47,6 +47,22 @@ export interface Swarm extends EventEmitter<SwarmEvents>, AsyncDisposable {
 export interface SwarmSocket extends Duplex {
   /** False while the bytes travel through a relay. The socket moves to a direct connection as soon as there is one. */
   readonly isDirect: boolean
+  /** The bytes that have arrived. */
+  readonly bytesRead: number
+  /** The bytes that have been sent. */
+  readonly bytesWritten: number
+  /** Emits `timeout` when no bytes have passed for so long, and leaves the socket open. 0 ends this. */
+  setTimeout(ms: number, listener?: () => void): this
+  /** Ends the socket, and destroys it when the peer has all bytes. */
+  destroySoon(): void
+  /** Does nothing, because the node pings its connections. */
+  setKeepAlive(enable?: boolean, initialDelay?: number): this
+  /** Does nothing, because writes are not delayed. */
+  setNoDelay(noDelay?: boolean): this
+  /** Does nothing, because the node keeps the process alive until it stops. */
+  ref(): this
+  /** Does nothing, like `ref`. */
+  unref(): this
   /** The incoming bytes, for `it-pipe`. */
   readonly source: AsyncGenerator<Buffer, undefined>
   /** Writes all chunks and ends the socket, for `it-pipe`. It also takes a `Uint8ArrayList`. */

@@ -113,6 +113,10 @@ export class Peers {
     return open.map((peer) => peer.id).filter((one) => !neighbours.includes(one))
   }
 
+  resetBackoff(id: string): void {
+    this.#peer(id).failures = 0
+  }
+
   /** A dial has failed, or a socket has ended. */
   ended(id: string, now: number, isOnPurpose: boolean): void {
     const peer = this.#peer(id)

@@ -8,10 +8,12 @@
 //   bye      the sender has closed the socket, and why. The receiver closes the channel, which proves that all before has arrived
 //
 // `end`, `ended` and `bye` also say how much has arrived. A socket closes without an error only if the peer has ended, and has all that was written.
-import { Duplex } from 'node:stream'
+import { addAbortListener } from 'node:events'
+import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { SwarmChunk, SwarmSocket } from './api.ts'
-import { type After, FRAME, type Frame, PAYLOAD_BYTES, type Wire } from './wire.ts'
+import { type Clock, LikeTcp } from './like-tcp.ts'
+import { FRAME, type Frame, PAYLOAD_BYTES, payloadsOf, type Wire } from './wire.ts'
 
 /** As large as that of a stream of libp2p. */
 const WINDOW_BYTES = 2 ** 21
@@ -42,18 +44,16 @@ const REASONS = [
 ] as const
 const [CLOSED, LEFT, DROPPED] = [0, 1, 2]
 
-export interface SocketParts {
-  readonly after: After
-  readonly now: () => number
+export interface SocketParts extends Clock {
+  /** Aborts when the node leaves the topic. No timer may be left then. */
+  readonly leaving: AbortSignal
   /** Called once, when the socket no longer links the two peers. The program may still be reading what has arrived. */
   readonly onOver: (isOnPurpose: boolean) => void
 }
 
-export class Socket extends Duplex implements SwarmSocket {
+export class Socket extends LikeTcp implements SwarmSocket {
   /** Resolves when the channels are closed, and no timer is left. */
   readonly released: Promise<void>
-  /** When bytes of the program last passed, in either direction. */
-  usedAt: number
   readonly #parts: SocketParts
   #in: Wire
   #out: Wire
@@ -75,6 +75,8 @@ export class Socket extends Duplex implements SwarmSocket {
   #credited = 0
   readonly #unread: Buffer[] = []
   #wantsMore = false
+  /** Whether the program waits for more bytes than it has been given. */
+  #isStarved = false
   #hasPeerEnded = false
 
   /** Why the link is over. Undefined while it lasts. */
@@ -82,13 +84,13 @@ export class Socket extends Duplex implements SwarmSocket {
   /** Cancel the timers of a socket that is closing. */
   #cancelPatience: (() => void) | undefined
   #cancelDelivery: (() => void) | undefined
+  #cancelReading: (() => void) | undefined
 
   constructor(wire: Wire, parts: SocketParts) {
-    super({ allowHalfOpen: true })
+    super(parts)
     this.#parts = parts
     this.#in = wire
     this.#out = wire
-    this.usedAt = parts.now()
     // Peers come and go, and must not be able to end a program that only pipes its sockets.
     this.on('error', () => {})
     this.released = this.#readFrames()
@@ -96,6 +98,10 @@ export class Socket extends Duplex implements SwarmSocket {
 
   get isDirect(): boolean {
     return this.#out.channel.isDirect
+  }
+
+  protected get isOver(): boolean {
+    return this.#over !== undefined
   }
 
   // ── for the swarm ──
@@ -139,16 +145,16 @@ export class Socket extends Duplex implements SwarmSocket {
 
   // ── writing ──
 
-  override _write(chunk: Buffer, _encoding: string, done: (error?: Error) => void): void {
-    this.#send(chunk).then(() => done(), done)
+  /** The writes of one turn of the event loop share their frames. */
+  override _writev(writes: readonly { chunk: Buffer }[], done: (error?: Error) => void): void {
+    this.#send(writes.map(({ chunk }) => chunk)).then(() => done(), done)
   }
 
-  async #send(chunk: Buffer): Promise<void> {
-    for (let at = 0; at < chunk.length; at += PAYLOAD_BYTES) {
+  async #send(chunks: readonly Buffer[]): Promise<void> {
+    for (const payload of payloadsOf(chunks)) {
       await this.#until(() => this.#hasRoom)
-      const payload = chunk.subarray(at, at + PAYLOAD_BYTES)
       this.#sent += payload.length + FRAME_COST
-      this.usedAt = this.#parts.now()
+      this.count('bytesWritten', payload.length)
       if (this.#over === undefined) {
         this.#out.send(FRAME.data, payload)
         await this.#out.channel.drained()
@@ -241,7 +247,7 @@ export class Socket extends Duplex implements SwarmSocket {
     if (this.#hasPeerEnded || payload.length > PAYLOAD_BYTES) return false
     if (this.#received - this.#credited >= WINDOW_BYTES) return false
     this.#received += payload.length + FRAME_COST
-    this.usedAt = this.#parts.now()
+    this.count('bytesRead', payload.length)
     this.#unread.push(payload)
     this.#deliver()
     return true
@@ -267,22 +273,37 @@ export class Socket extends Duplex implements SwarmSocket {
       const payload = this.#unread.shift() as Buffer
       this.#taken += payload.length + FRAME_COST
       this.#wantsMore = false
-      if (this.push(payload)) this.#wantsMore = true
+      this.#isStarved = false
+      if (this.#push(payload)) this.#wantsMore = true
     }
     if (this.#taken - this.#credited >= CREDIT_BYTES) {
       this.#credited = this.#taken
       this.#signal(FRAME.credit, this.#taken)
     }
     if (!this.#hasPeerEnded || this.#unread.length > 0) return
-    this.push(null)
+    this.#push(null)
     // As in net.Socket, this emits `end` also to a program that does not read, if there is nothing to read.
     this.read(0)
+  }
+
+  /** As with a net.Socket, a listener that throws causes an uncaught exception, and the bytes keep coming. */
+  #push(chunk: Buffer | null): boolean {
+    try {
+      return this.push(chunk)
+    } catch (error) {
+      process.nextTick(() => {
+        throw error
+      })
+      return true
+    }
   }
 
   /** Only a read shows that the program has had all bytes of a peer that has gone. */
   override read(size?: number): ReturnType<Duplex['read']> {
     const chunk = super.read(size)
-    if (this.#over !== undefined && size !== 0) process.nextTick(() => this.#closeWhenRead(chunk === null))
+    if (size === 0) return chunk
+    this.#isStarved = chunk === null
+    if (this.#over !== undefined) process.nextTick(() => this.#closeWhenRead())
     return chunk
   }
 
@@ -302,6 +323,7 @@ export class Socket extends Duplex implements SwarmSocket {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#sayBye(CLOSED, 'the socket is destroyed')
+    this.#cancelReading?.()
     done(error)
   }
 
@@ -315,6 +337,7 @@ export class Socket extends Duplex implements SwarmSocket {
   #setOver(why: string, isOnPurpose: boolean): void {
     if (this.#over !== undefined) return
     this.#over = Object.assign(new Error(why), { code: 'ECONNRESET' })
+    this.stopTimeout()
     this.once('end', () => process.nextTick(() => this.#closeWhenRead()))
     this.#wake()
     this.#parts.onOver(isOnPurpose)
@@ -338,14 +361,28 @@ export class Socket extends Duplex implements SwarmSocket {
     else this.destroy(this.#over)
   }
 
-  /** @param isStarved whether the program waits for more than is left */
-  #closeWhenRead(isStarved = false): void {
+  #closeWhenRead(): void {
     if (!this.#hasPeerEnded) {
-      if (this.#unread.length === 0 && (this.readableLength === 0 || isStarved)) this.destroy(this.#over)
+      const hasReadAll = this.#unread.length === 0 && (this.readableLength === 0 || this.#isStarved)
+      if (hasReadAll) this.destroy(this.#over)
+      else this.#limitReading()
     } else if (this.readableEnded) {
       const isLost = this.#confirmed < this.#sent || this.writableLength > 0
       // A socket that was ended closes by itself, after `finish`.
       if (isLost || !this.writableEnded) this.destroy(isLost ? this.#over : undefined)
+    }
+  }
+
+  /** A program that has stopped reading learns that its peer has gone all the same. */
+  #limitReading(): void {
+    const { after, leaving } = this.#parts
+    this.#cancelReading?.()
+    if (this.destroyed) return
+    const cancel = after(PATIENCE_MS, () => this.destroy(this.#over))
+    const onLeave = addAbortListener(leaving, cancel)
+    this.#cancelReading = () => {
+      cancel()
+      onLeave[Symbol.dispose]()
     }
   }
 }

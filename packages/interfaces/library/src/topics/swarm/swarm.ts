@@ -317,7 +317,12 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #open(wire: Wire, greeting: Greeting, dialled: number | undefined): void {
     const { after, now } = this.#parts
     const id = wire.channel.peer
-    const socket = new Socket(wire, { after, now, onOver: (isOnPurpose) => this.#onOver(id, isOnPurpose) })
+    const socket: Socket = new Socket(wire, {
+      after,
+      now,
+      leaving: this.#leaving.signal,
+      onOver: (isOnPurpose) => this.#onOver(id, socket, isOnPurpose)
+    })
     this.#links.set(id, { socket, stamp: greeting, dialled, wasSilent: false })
     this.#unreleased.add(socket)
     void socket.released.then(() => this.#unreleased.delete(socket))
@@ -339,8 +344,9 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     }
   }
 
-  #onOver(id: string, isOnPurpose: boolean): void {
+  #onOver(id: string, { bytesRead, bytesWritten }: Socket, isOnPurpose: boolean): void {
     this.#links.delete(id)
+    if (bytesRead > 0 && bytesWritten > 0) this.#peers.resetBackoff(id)
     this.#peers.ended(id, this.#parts.now(), isOnPurpose)
     if (!isOnPurpose || this.#links.size === 0) this.#searchSoon()
     queueMicrotask(() => this.update())

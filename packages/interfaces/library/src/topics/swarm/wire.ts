@@ -17,6 +17,24 @@ export const GREETING_BYTES = 1024
 /** Calls `then` after some milliseconds. Returns a function that cancels this. */
 export type After = (ms: number, then: () => void) => () => void
 
+/** The bytes of the chunks, in as few payloads as possible. */
+export function* payloadsOf(chunks: readonly Buffer[]): Generator<Buffer> {
+  let parts: Buffer[] = []
+  let room = PAYLOAD_BYTES
+  for (let rest of chunks) {
+    while (rest.length >= room) {
+      const last = rest.subarray(0, room)
+      yield parts.length === 0 ? last : Buffer.concat([...parts, last])
+      rest = rest.subarray(room)
+      parts = []
+      room = PAYLOAD_BYTES
+    }
+    if (rest.length > 0) parts.push(rest)
+    room -= rest.length
+  }
+  if (parts.length > 0) yield Buffer.concat(parts)
+}
+
 export class Wire {
   readonly channel: Channel
   /** The channel is aborted if more than this waits for `next`. */
