@@ -32,7 +32,7 @@ import { runRentedServers } from './rented-servers.ts'
 import { runRouters } from './routers.ts'
 import { runSlowLine } from './slow-line.ts'
 import { runSlowRequests } from './slow-requests.ts'
-import { runSwarmCrowd, runSwarmPair } from './swarms.ts'
+import { runLan, runSwarmCrowd, runSwarmPair } from './swarms.ts'
 import { runVisitors } from './visitors.ts'
 
 /** Each throws if it fails. */
@@ -60,6 +60,7 @@ const PARTS: Readonly<
   'ip-versions-ring': (internet) => formOneNetwork(internet, 'ring'),
   'ip-versions-no-relay': warnWithoutRelay,
   'file-drop': runFileDrop,
+  lan: runLan,
   'swarm-pair': runSwarmPair,
   'swarm-crowd': runSwarmCrowd,
   lookups: runLookups,

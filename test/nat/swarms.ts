@@ -2,6 +2,7 @@
 //
 //   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that have only a relay
 //   npm run nat -- swarm-crowd [PEERS] [MAX_PEERS]     fifty peers lose a third of their number, and then a relay
+//   npm run nat -- lan                                 laptops in one home find each other by multicast, without a server
 //
 // With FOLDER, the server runs that checkout of the previous release.
 import assert from 'node:assert/strict'
@@ -71,6 +72,24 @@ async function expect(what: string, member: TestNode, ...expected: object[]): Pr
   // A punch that a busy machine has spoiled is repeated after a minute.
   await until(isMet, () => `${what}, but has ${JSON.stringify(sockets)}`, 150_000)
   console.log(`${what}: ${Math.round(performance.now() - begun)} ms`)
+}
+
+export async function runLan(internet: Internet): Promise<void> {
+  const { router, laptop } = await homeOf(internet, 101)
+  const others = await Promise.all([11, 12].map((host) => internet.home(`laptop ${host}`, router, host)))
+  const options = { ...VISITOR, mdns: true }
+  const [ann, ben, eve] = await Promise.all([
+    startAt(internet, laptop, options),
+    startAt(internet, others[0]!, options),
+    // Nothing answers at this address.
+    startAt(internet, others[1]!, { ...options, bootstrap: [addressOf(4, 11)] })
+  ])
+  await Promise.all([join(ann, 'ours'), join(ben, 'ours')])
+  await expect('two visiting nodes meet without a network', ann, { isDirect: true })
+  await ann.run(({ kept }: Scope<Member>) => kept.swarm.ready())
+  await write(ann, 1_000)
+  await join(eve, 'ours')
+  await expect('a node whose server is away meets them', ben, { bytes: 1_000 }, { isDirect: true })
 }
 
 export async function runSwarmPair(internet: Internet, [checkout]: readonly string[]): Promise<void> {

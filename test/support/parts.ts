@@ -31,6 +31,7 @@ export const PART_NAMES = {
     'production-ipv6',
     'lookups',
     'file-drop',
+    'lan',
     'swarm-pair',
     'swarm-crowd',
     'ip-versions-xor',

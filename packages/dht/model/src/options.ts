@@ -62,7 +62,7 @@ export const NODE_OPTIONS = {
   listen: {
     flag: '--listen <multiaddr>',
     type: 'list',
-    default: 'port 0 on loopback',
+    default: 'port 0 on loopback, or with `mdns` on all IPv4 interfaces',
     text: 'address on which to listen for other nodes, such as `/ip4/0.0.0.0/tcp/4001`; append `/ws` for WebSocket; port 0 reuses the previous port, or picks a free one'
   },
   announce: {

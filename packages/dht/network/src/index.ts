@@ -19,4 +19,5 @@ export type {
 } from './libp2p/types.ts'
 export { createLibp2pNetwork, type Libp2pNetworkOptions } from './network.ts'
 export { nearest } from './overlay/nearest.ts'
+export type { Lan } from './peers/lan.ts'
 export type { ClusterView, Network, NetworkEvents, NodeId, PeerView, ReachView } from './port.ts'

@@ -8,7 +8,7 @@
 //     overlay/   finds the nodes nearest to a key
 //     datagrams/ lookups by UDP, which need no connection
 
-import { every } from '@halley/clock'
+import { every, steadyMs } from '@halley/clock'
 import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
 import { defined, type Neighbour } from '@halley/model'
 import type { Connection, PrivateKey } from '@libp2p/interface'
@@ -39,6 +39,7 @@ import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
 import { IdleConnections } from './peers/idle.ts'
+import { Lan } from './peers/lan.ts'
 import { machineOf } from './peers/machine.ts'
 import { Pauses } from './peers/pauses.ts'
 import { Presence } from './peers/presence.ts'
@@ -129,7 +130,7 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
  */
 export async function createLibp2pNetwork(
   options: Libp2pNetworkOptions
-): Promise<Network & { readonly libp2p: NodeLibp2p }> {
+): Promise<Network & { readonly libp2p: NodeLibp2p; readonly lan: Lan }> {
   const tuning = tuned(options)
   const privateKey = parsePrivateKey(options.privateKey)
   const listen = options.listen.map((address) => parseAddress(address).toString())
@@ -141,6 +142,7 @@ export async function createLibp2pNetwork(
   const inbound = new Inbound(tuning)
   const services = new ProgramServices(options.services)
   const directory = new Directory()
+  const lan = new Lan(steadyMs)
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -162,6 +164,7 @@ export async function createLibp2pNetwork(
     agent: options.agent ?? AGENT,
     bootstrap: pinned,
     mdns: options.mdns === true,
+    onLanPeer: (peer) => lan.hear(peer),
     transports: options.transports ?? [],
     services,
     directory,
@@ -201,7 +204,7 @@ export async function createLibp2pNetwork(
   await network.openPorts(listen, ports, options.upnp === true)
   const others = dialable.filter((address) => !host.peerId.equals(peerOf(address))).map(String)
   await network.join(others, options.met ?? new Map(), options.mdns === true)
-  return network
+  return Object.assign(network, { lan })
 }
 
 /** The parts that the host was created with. */

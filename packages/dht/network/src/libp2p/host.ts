@@ -5,7 +5,15 @@
 // meets there, and uses mDNS only if the operator asks for it.
 import { bootstrap } from '@libp2p/bootstrap'
 import type { Identify, IdentifyPush } from '@libp2p/identify'
-import type { Address, ConnectionGater, Libp2p, Logger, PrivateKey, StreamHandler } from '@libp2p/interface'
+import type {
+  Address,
+  ConnectionGater,
+  Libp2p,
+  Logger,
+  PeerInfo,
+  PrivateKey,
+  StreamHandler
+} from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
@@ -68,6 +76,8 @@ export interface HostSettings {
   /** The bootstrap addresses that end in a peer id. */
   readonly bootstrap: readonly string[]
   readonly mdns: boolean
+  /** Is called for each answer that mDNS hears. */
+  readonly onLanPeer?: (peer: PeerInfo) => void
   /** The transports that the embedding program adds. */
   readonly transports?: readonly TransportFactory[]
   readonly services?: ProgramServices
@@ -135,7 +145,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
   if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
-  if (settings.mdns) discovery.push(await guardedMdns())
+  if (settings.mdns) discovery.push(await guardedMdns(settings.onLanPeer))
   const host = await createLibp2p({
     start: false,
     privateKey: settings.privateKey,

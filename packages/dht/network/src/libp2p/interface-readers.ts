@@ -1,5 +1,6 @@
 // Guards the modules of libp2p that read the machine's interfaces by themselves. They do so in timers and listeners, and would end the process
 // when no file descriptor is free.
+import type { PeerInfo } from '@libp2p/interface'
 import { withLastAnswer } from '../machine.ts'
 import type { TransportFactory } from './types.ts'
 
@@ -23,10 +24,13 @@ interface MdnsService {
 }
 
 /** mDNS looks for new interfaces every five seconds. */
-export async function guardedMdns(): Promise<ReturnType<typeof import('@libp2p/mdns').mdns>> {
+export async function guardedMdns(
+  onPeer?: (peer: PeerInfo) => void
+): Promise<ReturnType<typeof import('@libp2p/mdns').mdns>> {
   const { mdns } = await import('@libp2p/mdns')
   return (components) => {
     const discovery = mdns()(components)
+    discovery.addEventListener('peer', ({ detail }) => onPeer?.(detail))
     const service = discovery as unknown as MdnsService
     const start = service.start.bind(service)
     service.start = () => {

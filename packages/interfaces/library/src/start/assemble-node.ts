@@ -130,7 +130,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     },
     async (topics) => {
       const { realSwarms } = await import('../topics/swarm/real.ts')
-      return realSwarms(topics, network, ({ message: cause }) =>
+      return realSwarms(topics, network, options, ({ message: cause }) =>
         health.log({
           level: 'warn',
           event: 'swarm-failed',
@@ -471,7 +471,7 @@ async function joinNetwork(
   return createLibp2pNetwork({
     ...parts,
     privateKey: identity.privateKey,
-    listen: listen ?? ['/ip4/127.0.0.1/tcp/0'],
+    listen: listen ?? [`/ip4/${mdns ? '0.0.0.0' : '127.0.0.1'}/tcp/0`],
     announce,
     agent: formatPeerVersion(OWN_VERSION),
     bootstrap,

@@ -14,6 +14,7 @@ function start(ids: string, policy: Partial<Policy> = {}) {
   /** Capital letters are overdue. The others were announced at time 0. */
   const find = (found: string, now = 0, announcedAt = 0) =>
     peers.found(
+      'topic',
       [...found].map((id) => ({
         id,
         multiaddrs: [],

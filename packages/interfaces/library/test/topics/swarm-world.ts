@@ -10,7 +10,7 @@ import {
   Secret,
   sendGreeting
 } from '../../src/topics/swarm/greeting.ts'
-import { Swarms } from '../../src/topics/swarm/swarms.ts'
+import { type SwarmParts, Swarms } from '../../src/topics/swarm/swarms.ts'
 import { Wire } from '../../src/topics/swarm/wire.ts'
 import { World } from './world.ts'
 
@@ -50,7 +50,7 @@ export class SwarmWorld extends World {
     return () => void this.timers.delete(timer)
   }
 
-  async node(self: string): Promise<Swarms> {
+  async node(self: string, parts: Partial<SwarmParts> = {}): Promise<Swarms> {
     const open = async (to: string, _: unknown, signal: AbortSignal): Promise<Channel> => {
       this.dials.push({ from: self, to, at: this.now })
       await new Promise((resolve, reject) => {
@@ -70,13 +70,14 @@ export class SwarmWorld extends World {
       now: () => this.now,
       after: this.timer,
       random: () => this.#prng.next(),
-      warn: ({ message }) => this.warnings.push(message)
+      warn: ({ message }) => this.warnings.push(message),
+      ...parts
     })
   }
 
   /** Starts a node that joins `photos`, and keeps its sockets. */
-  async join(self: string, options?: SwarmOptions) {
-    const node = await this.node(self)
+  async join(self: string, options?: SwarmOptions, parts?: Partial<SwarmParts>) {
+    const node = await this.node(self, parts)
     const swarm = await node.join('photos', options)
     const sockets: SwarmSocket[] = []
     swarm.on('peer', (socket) => sockets.push(socket))

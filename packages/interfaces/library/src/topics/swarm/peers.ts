@@ -19,14 +19,23 @@ const STABLE_MS = 30_000
 const FIRST_PAUSE_MS = 1_000
 const LONGEST_PAUSE_MS = { alone: 5_000, usually: 30_000 }
 
+type Source = 'topic' | 'lan'
+type Target = Pick<TopicPeer, 'id' | 'multiaddrs'>
+
+interface Sighting {
+  readonly multiaddrs: TopicPeer['multiaddrs']
+  readonly announcedAt: number
+}
+
 interface Peer {
   readonly id: string
   /** `connecting` has no connection yet, and `greeting` waits for the peer's answer. */
   state: 'idle' | 'connecting' | 'greeting' | 'open'
   since: number
-  /** Undefined if the last search has not found the peer. */
-  found: TopicPeer | undefined
-  announcedAt: number
+  /** By the sources whose last search has found the peer. */
+  readonly sightings: Map<Source, Sighting>
+  /** The latest of all sightings. */
+  announcedAt: number | undefined
   isOnRing: boolean
   failures: number
   retryAt: number
@@ -50,23 +59,26 @@ export class Peers {
   }
 
   /** Takes the result of a search. Only one that is complete shows that a peer has gone. */
-  found(results: readonly TopicPeer[], isComplete: boolean, now: number): void {
-    if (isComplete) for (const peer of this.#peers.values()) peer.found = undefined
-    for (const found of results) {
-      const peer = this.#peer(found.id)
-      const announcedAt = now - found.ageMs
+  found(source: Source, results: readonly TopicPeer[], isComplete: boolean, now: number): void {
+    if (isComplete) for (const peer of this.#peers.values()) peer.sightings.delete(source)
+    for (const { id, multiaddrs, ageMs } of results) {
+      const peer = this.#peer(id)
+      const announcedAt = now - ageMs
       // The peer may have restarted or moved. The margin is for the clocks.
-      if (announcedAt > peer.announcedAt + FIRST_PAUSE_MS) Object.assign(peer, { failures: 0, retryAt: now })
-      Object.assign(peer, { found, announcedAt })
+      if (announcedAt > (peer.announcedAt ?? announcedAt) + FIRST_PAUSE_MS)
+        Object.assign(peer, { failures: 0, retryAt: now })
+      peer.sightings.set(source, { multiaddrs, announcedAt })
+      peer.announcedAt = Math.max(...peer.sightings.values().map((one) => one.announcedAt))
     }
-    for (const { id, found, state, retryAt } of this.#peers.values())
-      if (found === undefined && state === 'idle' && retryAt <= now) this.#peers.delete(id)
+    for (const { id, sightings, state, retryAt } of this.#peers.values())
+      if (sightings.size === 0 && state === 'idle' && retryAt <= now) this.#peers.delete(id)
   }
 
   /** The peers to dial now. They count as connecting from here on. */
-  startDials(now: number): TopicPeer[] {
-    const isDue = ({ found, retryAt }: Peer): boolean => found !== undefined && retryAt <= now
-    const isOverdue = ({ announcedAt }: Peer): number => Number(now - announcedAt > OVERDUE_MS)
+  startDials(now: number): Target[] {
+    const isDue = ({ sightings, retryAt }: Peer): boolean => sightings.size > 0 && retryAt <= now
+    const isOverdue = ({ sightings, announcedAt = now }: Peer): number =>
+      Number(!sightings.has('lan') && now - announcedAt > OVERDUE_MS)
     const due = this.#in('idle')
       .filter(isDue)
       .sort((a, b) => isOverdue(a) - isOverdue(b) || a.failures - b.failures || a.lot - b.lot)
@@ -77,7 +89,10 @@ export class Peers {
     for (const peer of due) if (expected.length + chosen.size < this.#target) chosen.add(peer)
     const started = [...chosen].slice(0, PARALLEL_DIALS - this.#in('connecting', 'greeting').length)
     for (const peer of started) Object.assign(peer, { state: 'connecting', since: now })
-    return started.map(({ found }) => found as TopicPeer)
+    return started.map(({ id, sightings }) => ({
+      id,
+      multiaddrs: [...sightings.values()].flatMap(({ multiaddrs }) => multiaddrs)
+    }))
   }
 
   /** When `startDials` may have more, if nothing else happens. */
@@ -149,8 +164,8 @@ export class Peers {
       id,
       state: 'idle',
       since: 0,
-      found: undefined,
-      announcedAt: Number.POSITIVE_INFINITY,
+      sightings: new Map(),
+      announcedAt: undefined,
       isOnRing: true,
       failures: 0,
       retryAt: Number.NEGATIVE_INFINITY,

@@ -1,6 +1,6 @@
 // One joined topic: announces, searches, dials and accepts as peers.ts decides, and hands the sockets to the program.
 import { EventEmitter } from 'node:events'
-import type { Channels } from '@halley/network'
+import type { Channels, Lan } from '@halley/network'
 import { isOverload } from '../queue.ts'
 import type { NodeTopics, TopicPeer } from '../topics.ts'
 import type { Swarm, SwarmEvents, SwarmPeer } from './api.ts'
@@ -12,6 +12,10 @@ import { type After, Wire } from './wire.ts'
 export interface SwarmParts {
   readonly self: string
   readonly topics: Pick<NodeTopics, 'announce' | 'withdraw' | 'find'>
+  /** A second source of peers. The swarm dials them all, because only a greeting shows who has joined. */
+  readonly lan?: Pick<Lan, 'peers' | 'onPeer'>
+  /** Whether the node was given other nodes that store topics, or has met some. Default: yes. */
+  readonly hasNetwork?: () => boolean
   readonly channels: Channels
   /** A monotonic clock. */
   readonly now: () => number
@@ -62,6 +66,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #isAnnounced: boolean
   /** Whether a search has ended that began after the announcement. Of two peers that join at once, one finds the other by that. */
   #hasSearched: boolean
+  #isNetworkDown = false
   readonly #ready = Promise.withResolvers<void>()
 
   constructor(parts: SwarmParts, settings: Settings) {
@@ -78,6 +83,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     ;(this as EventEmitter).on('newListener', () => queueMicrotask(() => this.#emitSockets()))
     if (settings.accept) void this.#announce(0)
     void this.#search()
+    if (parts.lan) this.update()
   }
 
   get peers(): Map<string, Socket> {
@@ -146,7 +152,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       failure = error
     }
     const found = await this.#parts.topics.find(secret.topic, options, note).catch(note)
-    this.#peers.found(found ?? [], failure === undefined, this.#parts.now())
+    this.#peers.found('topic', found ?? [], failure === undefined, this.#parts.now())
     if (failure !== undefined) this.#failed(failure)
     // If a silent peer has restarted, a new connection ends the old one at once. If it has not, its socket stays.
     for (const { id, multiaddrs } of found ?? [])
@@ -173,8 +179,12 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
 
   #failed(error: Error): void {
     if (this.#hasLeft) return
-    this.#ready.reject(error)
-    this.#warn(error)
+    const { lan, hasNetwork } = this.#parts
+    if (hasNetwork?.() !== false) this.#warn(error)
+    if (lan === undefined) return this.#ready.reject(error)
+    // The LAN is enough, so `ready` waits only for the peers there.
+    this.#isNetworkDown = true
+    this.update()
   }
 
   #warn(error: Error): void {
@@ -188,14 +198,17 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   update(): void {
     if (this.#hasLeft) return
     const now = this.#parts.now()
+    const { lan } = this.#parts
+    if (lan && this.#settings.dial) this.#peers.found('lan', lan.peers(), true, now)
     for (const peer of this.#peers.startDials(now)) void this.#dial(peer)
     for (const [id, link] of this.#links) this.#tend(id, link)
     this.#schedule('dial', this.#peers.nextDialAt(now) - now, () => this.update())
+    const hasAsked = this.#isNetworkDown || (this.#isAnnounced && this.#hasSearched)
     // The events of the new sockets come first.
-    if (this.#isAnnounced && this.#hasSearched && !this.#peers.isTrying) process.nextTick(this.#ready.resolve)
+    if (hasAsked && !this.#peers.isTrying) process.nextTick(this.#ready.resolve)
   }
 
-  async #dial({ id, multiaddrs }: TopicPeer): Promise<void> {
+  async #dial({ id, multiaddrs }: Pick<TopicPeer, 'id' | 'multiaddrs'>): Promise<void> {
     const dial = new AbortController()
     const isCurrent = (): boolean => this.#dials.get(id) === dial
     this.#dials.set(id, dial)

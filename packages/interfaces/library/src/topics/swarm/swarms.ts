@@ -29,12 +29,11 @@ export class Swarms {
 
   constructor(parts: SwarmParts) {
     this.#parts = parts
-    this.#listening = parts.channels.listen({
-      onChannel: (channel) => void this.#accept(channel),
-      onChange: () => {
-        for (const swarm of this.#joined.values()) swarm.update()
-      }
-    })
+    const onChange = (): void => {
+      for (const swarm of this.#joined.values()) swarm.update()
+    }
+    this.#listening = parts.channels.listen({ onChannel: (channel) => void this.#accept(channel), onChange })
+    if (parts.lan) parts.lan.onPeer = onChange
   }
 
   async join(name: string | Uint8Array, options?: SwarmOptions): Promise<Swarm> {
