@@ -27,6 +27,9 @@ export function findLoss(
     const view = tracesIn(entry.seen)
     // A request removes only what its own side had.
     if (request && mayRemove(request)) owed = owed.difference(views[entry.side]!.difference(view))
+    // A sibling may go on showing what was removed from another, until they merge.
+    if (request && entry.seen.isConflict)
+      owed = owed.difference(new Set(removalsOf(request)).intersection(view))
     if (request) owed = owed.union(new Set(writesOf(request)))
     views[entry.side] = view
 
@@ -43,6 +46,13 @@ export function findLoss(
 function mayRemove(request: Request): boolean {
   if (request.do !== 'update' && request.do !== 'ask') return request.do !== 'deploy'
   return request.changes.some((change) => change.do === 'untag' || change.do === 'drop')
+}
+
+function removalsOf(request: Request): string[] {
+  const removed = { untag: 'tag', drop: 'stock' }
+  return ('changes' in request ? request.changes : []).flatMap((change) =>
+    change.do === 'untag' || change.do === 'drop' ? `${removed[change.do]} ${change.key}` : []
+  )
 }
 
 /** The writes that can be recognized later. Sums and assignments are left to the model. */

@@ -119,12 +119,13 @@ class Client {
       if (!(error instanceof HalleyError)) throw error
       this.trace.push({ beat, is: 'request', side, request, error: error.code })
     }
-    await this.look(node, beat, side)
+    await this.look(node, beat, side, request.do === 'restore')
   }
 
-  async look(node: TestNode, beat: number, side: number): Promise<void> {
+  /** @param mayTick whether an overdue timer may replace a version between the get and the inspection */
+  async look(node: TestNode, beat: number, side: number, mayTick = false): Promise<void> {
     try {
-      this.trace.push({ beat, is: 'seen', side, seen: await this.#get(node) })
+      this.trace.push({ beat, is: 'seen', side, seen: await this.#get(node, mayTick) })
     } catch (error) {
       this.trace.push({ beat, is: 'fault', message: `a get has failed: ${error}` })
     }
@@ -184,7 +185,7 @@ class Client {
     return new Map(versions.map((version) => [showDot(version.dot), version]))
   }
 
-  async #get(node: TestNode): Promise<Seen> {
+  async #get(node: TestNode, mayTick: boolean): Promise<Seen> {
     const result = await node.get(this.#key)
     if (!result.found) return { versions: [], isConflict: false }
     const stored = await this.#inspect(node)
@@ -197,7 +198,7 @@ class Client {
       return isLive && !hashes.includes(codeHash) ? { value: state, version } : []
     })
     const versions = [...behind, ...shown].map(({ value, version }): SeenVersion => {
-      const found = stored.get(version)
+      const found = stored.get(version) ?? (mayTick ? [...stored.values()].at(-1) : undefined)
       assert.ok(found, `no node has stored the version ${version}`)
       const { codeHash, timers = [], expiresAt = Infinity } = found
       const edition = this.#editions.get(codeHash)

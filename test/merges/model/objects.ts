@@ -1,5 +1,6 @@
 // The model of one side's copy of an object with code: what requests and time do to its siblings.
 // A function returns several results where the manual leaves a choice.
+import { isDeepStrictEqual } from 'node:util'
 import { mergeFields, NO_FIELDS, restoreFields } from './fields.ts'
 import { areSeparate, mergePair, type Rule, Unpredicted } from './rules.ts'
 import { beatOf, type Change, type Code, type Request, type Seen } from './terms.ts'
@@ -61,11 +62,15 @@ export function settle(copy: Copy, beat: number, applied: Set<Rule>, staysApart 
 export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
   let results = [copy]
   for (const name of TIMERS) {
-    const isDue = (one: Version) => isLive(one, now.beat) && (one.timers[name] ?? Infinity) <= until
+    const isDue = (one: Version) =>
+      isLive(one, now.beat) && !one.isOutOfSight && (one.timers[name] ?? Infinity) <= until
     results = results.flatMap((siblings) => {
       const due = siblings.filter(isDue)
       if (due.length === 0) return [siblings]
       const isOverdue = due.some(({ timers }) => beatOf(timers[name]!) < now.beat)
+      const timed = siblings.filter(({ timers }) => timers.repeat !== undefined)
+      if (name === 'repeat' && timed.some((one) => !isDue(one) && areSeparate(one, due[0]!)))
+        throw new Unpredicted('repeating timers of separate objects')
       if (isOverdue && siblings.length > 1 && due[0]!.code.isTyped)
         throw new Unpredicted('an overdue tick in a conflict with crdt fields')
       return (name === 'once' ? [due] : due.map((one) => [one])).flatMap((running) => {
@@ -120,6 +125,26 @@ export function serve(copy: Copy, request: Request, now: Now, saved: Copy, ofCla
   }
 }
 
+function withLongestLifetime(last: Version, live: Copy): Version {
+  const lifetimeOf = ({ rest }: Version) => rest.replication?.lifetime
+  const lastBeat = Math.max(...live.map((one) => one.lastBeat))
+  if (live.every((one) => isDeepStrictEqual(lifetimeOf(one), lifetimeOf(last)))) return { ...last, lastBeat }
+  const endOf = (one: Version) => {
+    const lifetime = lifetimeOf(one)
+    if (lifetime === null || (lifetime === undefined && one.lastBeat === Infinity)) return Infinity
+    if (typeof lifetime !== 'object') throw new Unpredicted('a resolution of different durations')
+    return lifetime.at
+  }
+  const longest = live.reduce((a, b) => (endOf(b) > endOf(a) ? b : a), last)
+  if (longest === last) return { ...last, lastBeat }
+  const lifetime = lifetimeOf(longest)
+  return {
+    ...last,
+    lastBeat,
+    rest: { ...last.rest, replication: lifetime === undefined ? {} : { lifetime } }
+  }
+}
+
 /** An instance is stored by the first call that changes it. */
 function callNew(instance: Version, copy: Copy, changes: readonly Change[], now: Now): Copy | string {
   const result = change([instance], [instance], 'update', changes, now)
@@ -134,7 +159,7 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
     const fields = live.map((version) => version.fields).reduce(mergeFields)
     const [once] = live.flatMap(({ timers }) => timers.once ?? []).sort((a, b) => a - b)
     const resolved = run({
-      ...last,
+      ...withLongestLifetime(last, live),
       fields,
       timers: withTimer(last.timers, 'once', once),
       events: eventsOf(live)

@@ -123,6 +123,11 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
     throw new Unpredicted('two deploys on one side')
   const isRestored = has(a, 'restore') || has(b, 'restore')
   if (isRestored && hasWritten(a) && hasWritten(b)) applied.add('restore met a write')
+  const isUntouched = ({ changes }: Side) => changes.every(isFreshStart)
+  const isCopy = isRestored && isDeepStrictEqual(a.rest, b.rest) && (isUntouched(a) || isUntouched(b))
+  const haveBothChanged = a.changes.length > 0 && b.changes.length > 0
+  if (isCopy && (haveBothChanged ? !a.code.isTyped : a.code.merge !== 'none'))
+    throw new Unpredicted('a restore of the state that the other side has')
   if (isRestored && !a.code.isTyped && a.code.merge === 'none' && hasWritten(a) && hasWritten(b))
     return siblings(a, b)
   if (a.changes.length === 0 || b.changes.length === 0) {
@@ -140,8 +145,8 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
   if (isSame && changesRest(a)) applied.add('same ticks counted as one')
   if (isSame && !a.code.isTyped) return [combine(a, b, a, applied)]
 
-  const [storedByA, storedByB] = [a, b].map(({ news }) => news.findLast(({ stored }) => stored)?.stored)
-  const isExact = !storedByA || !storedByB || isDeepStrictEqual(storedByA, storedByB)
+  const [storedByA, storedByB] = [a, b].map(({ news }) => news.flatMap(({ stored }) => stored ?? []))
+  const isExact = !storedByA?.length || !storedByB?.length || isDeepStrictEqual(storedByA, storedByB)
   if (!isExact) applied.add('upgrade was not exact')
   const isConflict = !isExact || (changesRest(a) && changesRest(b) && !isSame)
   if (isConflict && a.code.merge === 'none') {

@@ -180,6 +180,28 @@ for (const setter of [1, 2])
     assert.deepEqual(await sides.answers(), [{ n: 1, replication: { lifetime: null } }])
   })
 
+for (const remedy of ['an update', 'a deploy'])
+  test(`${remedy} that resolves a conflict keeps the longer lifetime, and the state says so`, async () => {
+    const codeWith = (more = '') => `export default {
+      n: 0,
+      onUpdate({ add, at }) { this.n += add; if (at) this.replication = { lifetime: { at } } },
+      ${more}
+    }`
+    await using sides = await twoSides(codeWith())
+    const [long, short] = [3_600_000, 600_000].map((ms) => sides.network.time + ms)
+    await sides.split()
+    await add(sides.left, { add: 1, at: long })
+    await sides.network.advance('1s')
+    await add(sides.right, { add: 2, at: short })
+    await sides.heal()
+    await add(sides.right, 10)
+    const { context } = await sides.right.get('k')
+    if (remedy === 'an update') await add(sides.right, 0.5, { context })
+    else await sides.left.deploy('k', { code: codeWith('onMerge() { this.n = 12.5 }') })
+    await sides.network.advance('30m')
+    assert.deepEqual(await sides.answers(), [{ n: 12.5, replication: { lifetime: { at: long } } }])
+  })
+
 describe('during a conflict', () => {
   for (const setter of [1, 2])
     test(`a one-shot timer that side ${setter} has set runs once in each sibling`, async () => {

@@ -5,6 +5,7 @@ import {
   type EncodedValue,
   encodeValue,
   type Failure,
+  hasCrdtFields,
   hasSeen,
   isGetOrCall,
   type PutRequest,
@@ -20,6 +21,7 @@ import { type EventFacts, propertiesOf } from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { isTransient } from './class-upgrade.ts'
 import { mergedStateParts } from './crdt.ts'
+import { withLongestLifetime } from './lifetime-of-merge.ts'
 
 export const IN_CONFLICT: Failure = {
   code: 'CONFLICT',
@@ -72,8 +74,13 @@ export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutReq
     (!(facts.options.isOpenNetwork || hasOwner(version)) || isCreator(facts, version, facts.live))
   if (versions.length < 2 || !versions.every(mayDiscard)) return facts
 
-  const { tracked } = mergedStateParts(versions, (merged, types) => withUndeclaredOf(host, merged, types))
-  const resolved = combine({ host, members: versions }, tracked?.state ?? host.state)
+  const { state, tracked } = mergedStateParts(versions, (merged, types) =>
+    withLongestLifetime(facts, withUndeclaredOf(host, merged, types), versions)
+  )
+  const resolved = combine(
+    { host, members: versions },
+    tracked?.state ?? (hasCrdtFields(host) ? host.state : state)
+  )
   const dots = versions.flatMap((version) => dotsOf(facts, version))
   const live = [...facts.live.filter((version) => !versions.includes(version)), resolved]
   return { ...facts, live, made: new Map(facts.made).set(resolved, dots) }

@@ -23,13 +23,13 @@ import type { Invocation, Outcome } from '../invocation.ts'
 import { type EventFacts, propertiesOf } from '../step.ts'
 import { areEqual, choiceOf, durationBetween, endOf, isAbsolute } from './replication-choice.ts'
 
-/** The plain state that onMerge begins with. */
+/** The plain state that onMerge begins with, or an update that resolves a conflict. */
 export function withLongestLifetime(
   facts: EventFacts,
   state: EncodedValue,
   members: readonly Sibling[]
 ): EncodedValue {
-  const end = (member: Sibling): number => ownEnd(facts, [member]) ?? Number.POSITIVE_INFINITY
+  const end = (member: Sibling): number => wantedEnd(facts, member) ?? Number.POSITIVE_INFINITY
   const latest = Math.max(...members.map(end))
   const longest = members.filter((member) => end(member) === latest).map(lifetimeOf)
   const lifetime = longest.at(-1)
@@ -60,6 +60,13 @@ function chosenEnd(facts: EventFacts, merged: Sibling, members: readonly Sibling
   if (alike.length > 0) return alike.length === members.length ? merged.expiresAt : ownEnd(facts, alike)
   const duration = unlessInvalid(() => durationBetween('lifetime', lifetime, 1, TTL_MS))
   return duration === undefined ? merged.expiresAt : Math.min(merged.writtenAt, facts.now) + duration
+}
+
+/** A write during a conflict stores the end of the longest sibling, whatever the state says. */
+function wantedEnd(facts: EventFacts, version: Sibling): number | undefined {
+  const lifetime = lifetimeOf(version)
+  const chosen = isAbsolute(lifetime) ? unlessInvalid(() => endOf(lifetime, facts.now)) : undefined
+  return chosen ?? ownEnd(facts, [version])
 }
 
 /** When the versions would end without their siblings. */
