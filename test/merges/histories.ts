@@ -34,14 +34,15 @@ const HISTORIES = 60
 const ROUNDS = 3
 
 /**
- * Every third seed has three sites. Every fourth has classes, whose Raft groups slow the network down.
+ * Every third seed has three sites. Every fourth of the others has classes, whose Raft groups slow the
+ * network down. With three sites, no side would have a majority, and their calls would outlast a beat.
  * @param numbers the histories to draw. Each depends only on the seed and its number
  */
 export function drawWorld(seed: number, numbers = [...Array(HISTORIES).keys()]): World {
   const beats = drawBeats(createPrng(`merges/${seed}`), seed % 3 === 0 ? [0, 1, 2] : [0, 1])
   const histories = numbers.map((number) => {
     const prng = createPrng(`merges/${seed}/${number}`)
-    const code = prng.chance(0.1) ? undefined : drawCode(prng, seed % 4 === 0)
+    const code = prng.chance(0.1) ? undefined : drawCode(prng, seed % 4 === 0 && seed % 3 !== 0)
     return { number, ...(code && { code }), steps: drawSteps(prng, code, beats) }
   })
   return { seed, beats, histories }
