@@ -86,11 +86,11 @@ test('a reader that pauses holds up its writer, but neither the other direction 
   const [{ near, far }, other] = [await connect(), await connect()]
   for (const writer of [near, far]) {
     for (let at = 0; at < FILE.length; at += 50_000) writer.write(FILE.subarray(at, at + 50_000))
-    await until(() => writer.writableLength < FILE.length - 2_000_000)
+    await until(() => writer.bytesWritten > 2_000_000)
   }
   other.near.end(FILE)
   assert.ok((await buffer(other.far)).equals(FILE))
-  for (const socket of [near, far]) assert.ok(socket.end().writableLength > FILE.length - 2_400_000)
+  for (const socket of [near, far]) assert.ok(socket.end().bytesWritten < 2_400_000)
   assert.ok((await buffer(far)).equals(FILE))
   assert.ok((await buffer(near)).equals(FILE))
 })
