@@ -211,6 +211,11 @@ export const ROW_LIMITS = {
   keyBytes: 1_024,
   /** Bytes of a value, in CBOR. */
   rowBytes: 65_536,
+  /**
+   * Calls of one handler, also those that fail or find nothing. Each may wait for the caller's thread,
+   * which steps do not measure. A handler can still get each row and connection that it may read.
+   */
+  calls: 40_000,
   /** Puts and deletes of one handler. */
   writtenRows: 1_000,
   /** The bytes of the keys and values that one handler writes. */

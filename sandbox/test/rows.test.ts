@@ -148,6 +148,7 @@ for (const [call, expected, message] of [
   [`list({ startAfter: 'a' })`, 'ARGUMENT_INVALID', /no option startAfter/],
   [`list({ limit: 1.5 })`, 'ARGUMENT_INVALID', /whole number/],
   [`list({ limit: 1001 })`, 'ROWS_EXCEEDED', /at most 1,000 rows/],
+  [`list({ revers: true })`, 'ARGUMENT_INVALID', /the nearest one is reverse/],
   [`get('forbidden')`, 'ROWS_EXCEEDED', /too much/],
   [`count(); for (let at = 0; at <= 1000; at++) comet.rows.delete('a')`, 'ROWS_EXCEEDED', /1,000 rows/],
   [
@@ -162,6 +163,15 @@ for (const [call, expected, message] of [
     assert.equal(thrown, expected, text)
     assert.match(text!, message)
   })
+
+test('a loop over missing rows ends at the limit of calls, even if it catches errors', async () => {
+  let reads = 0
+  const rows = () => ({ ...stored().rows(), get: () => ({ value: void reads++ }) })
+  const body = `for (;;) try { comet.rows.get('none') } catch {}`
+  const limits = { instructions: 200_000_000, steps: 420_000_000 }
+  assert.equal(await code(inThread, body, { rows, limits }), 'ROWS_EXCEEDED')
+  assert.equal(reads, 40_000)
+})
 
 test('there are no rows without a store, in onMerge, or while the module loads', async () => {
   const without = await get(inThread, `comet.rows.get('a')`)

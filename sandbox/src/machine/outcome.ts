@@ -93,7 +93,7 @@ export type ErrorCode = keyof typeof SANDBOX_ERRORS
 /** Why an invocation failed. The record it worked on stays as it was. */
 export interface InvocationError {
   /** LOCAL_WITHHELD only reaches the caller that set `withholdLocal`. Clients never see it. VALUE_TOO_LARGE is the codec's, in a batch. */
-  readonly code: ErrorCode | 'LOCAL_WITHHELD' | 'VALUE_TOO_LARGE'
+  readonly code: ErrorCode | 'LOCAL_WITHHELD' | 'VALUE_TOO_LARGE' | 'ROWS_EXCEEDED'
   /** Says what happened, with numbers, and what to do. */
   readonly message: string
   /** The name of the handler that has failed, if one was running. */

@@ -1,6 +1,7 @@
 // The interpreter's side of `comet.rows`: checks a handler's arguments, charges steps, and puts the rows that it reads into its heap. The rows themselves
 // are in the caller's thread (../rows.ts). Writes are buffered, and sent there with the next read or when the handler ends.
 import type { RowRange } from '@halley/model'
+import { nearestName } from '@halley/model/spelling'
 import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
 import type { Row, RowChannel, RowExchange, RowRead, RowWrite } from '../rows.ts'
 import { ValueReader } from '../values/decode.ts'
@@ -50,6 +51,7 @@ export class RowAccess {
   #isFirst = true
   /** Whether the current call is for `Rows.room`. */
   #isOfRoom = false
+  #calls = 0
   readonly #written = { rows: 0, bytes: 0 }
 
   /** @param boxesKeys see `Batch.boxesKeys` in ../contract.ts @param maxBytes what the handler may write */
@@ -76,6 +78,7 @@ export class RowAccess {
   call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer, strictness: Strictness): Pointer {
     if (!meter.inHandler) return 0
     this.isUsed = true
+    if (++this.#calls > ROW_LIMITS.calls) throw tooManyCalls()
     spend(interpreter, CALL_STEPS)
     const { steps } = interpreter.instance.meters
     const [left, written] = [steps.value, this.#written.rows]
@@ -165,6 +168,12 @@ export class RowAccess {
   }
 }
 
+/** The handler cannot catch this, or a loop that catches errors would continue. */
+function tooManyCalls(): InvocationFailure {
+  const message = `a handler may call comet.rows and this.room ${formatNumber(ROW_LIMITS.calls)} times; leave the rest to another event`
+  return new InvocationFailure({ code: 'ROWS_EXCEEDED', message })
+}
+
 function tooLarge(what: string, size: string): RowError {
   return new RowError(
     `${what} may take ${formatNumber(ROW_LIMITS.rowBytes)} bytes encoded, and takes ${size}`,
@@ -184,6 +193,8 @@ function keyOf(base: string, key: Value | undefined, what = 'the key of a row'):
   )
 }
 
+const RANGE_OPTIONS = ['prefix', 'start', 'end', 'after', 'reverse', 'limit']
+
 /** `null` counts as absent, because JSON has no `undefined`. */
 function rangeOf(base: string, options: Value | undefined): RowRange {
   const given = options ?? {}
@@ -193,7 +204,7 @@ function rangeOf(base: string, options: Value | undefined): RowRange {
   const [unknown] = Object.keys(others)
   if (unknown !== undefined)
     throw new RowError(
-      `a range of rows has no option ${unknown.slice(0, 64)}; it has prefix, start, end, after, reverse and limit`
+      `a range of rows has no option ${unknown.slice(0, 64)}; the nearest one is ${nearestName(unknown, RANGE_OPTIONS)}`
     )
   if (typeof (reverse ?? false) !== 'boolean') throw new RowError('reverse has to be true or false')
   const bound = (name: string, key: Value | undefined): string | undefined =>
