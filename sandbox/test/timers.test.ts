@@ -88,3 +88,13 @@ test('onTimer receives its tick', async () => {
   assert.ok(outcome.ok && outcome.chain === undefined)
   assert.deepEqual([outcome.decision, outcome.state], ['keep', { ticks: [timer] }])
 })
+
+test('code without the mark of a new class is only warned of an unknown option', async () => {
+  assert.deepEqual(await actionsOf(`comet.setTimer('a', { after: 1000, evry: 1000 })`), [
+    {
+      type: 'log',
+      text: 'halley warning: comet.setTimer() has no option "evry"; the nearest one is "every"'
+    },
+    { type: 'setTimer', name: 'a', after: 1000 }
+  ])
+})

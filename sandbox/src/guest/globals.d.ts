@@ -43,6 +43,7 @@ interface Comet {
   // For the adapters of classes, and for workflows.
   '@halley.uncounted'<Result>(work: () => Result): Result
   '@halley.room'(method: string, key?: unknown, value?: unknown): unknown
+  '@halley.checkOptions'?(owner: string, options: unknown, known: Record<string, unknown>): void
   '@halley.replaceCaller'(caller: Caller): void
   '@halley.privates'?(isHidden: boolean): boolean
   '@halley.request'(request: HttpRequest & { key: string; context: unknown }): void

@@ -3,6 +3,8 @@
 // The operands come from a handler, so they are untrusted and may have any type. The handler pays in advance, in steps of its budget. A
 // step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
+import { WARNING_PREFIX } from '@halley/model'
+import { unknownName } from '@halley/model/spelling'
 import type { Value } from '../values/value.ts'
 import { fromBase64, fromHex } from './byte-text.ts'
 import { parseMultipart, parseUrlencoded } from './forms.ts'
@@ -19,6 +21,8 @@ const PAIR_STEPS = 200
 const BYTE_STEPS = 4
 /** Per SHA-256 of a seed, which gives 32 random bytes. */
 const BLOCK_STEPS = 600
+/** Per known option that is compared with an unknown one. Sorting compares it several times. */
+const OPTION_STEPS = 20_000
 
 const URL_PARTS = [
   'href',
@@ -63,6 +67,12 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return fromBase64(text, countOf(second), third === true, fourth)
     case 'fromHex':
       return fromHex(text, countOf(second))
+    case 'unknownOption': {
+      const known = Array.isArray(third) ? third.filter((one) => typeof one === 'string') : []
+      spend(OPTION_STEPS * known.length)
+      const message = unknownName(text, typeof second === 'string' ? second : '', known)
+      return [message, WARNING_PREFIX + message]
+    }
     case 'encode':
       return new TextEncoder().encode(text)
     case 'encodeInto': {

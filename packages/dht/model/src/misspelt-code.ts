@@ -1,8 +1,8 @@
 // Finds what new code has misspelt: the name of a handler, or an option of a call. Either would be ignored,
 // so that `onget` would show the whole state. Stored code is never checked, because it has to keep running.
 //
-// For the same reason, the calls cannot refuse options when they run. So the options are read from the text,
-// and only those of an object literal are seen.
+// The options are read from the text, so only those of an object literal are seen. The sandbox checks
+// the others when the call runs (sandbox/src/guest/bootstrap/options.js).
 import type { Failure } from './failure.ts'
 import { editDistance, HANDLERS, unknownName } from './spelling.ts'
 

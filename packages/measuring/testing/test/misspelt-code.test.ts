@@ -56,3 +56,26 @@ test('a class with a misspelt handler or option is refused', async () => {
     ['online', 'onCheckout']
   )
 })
+
+test('an unknown option in a variable fails a call of a class, and changes nothing', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  const code = await classCode(`import { Room } from 'halley-dht/object'
+    export default class extends Room {
+      calls = 0
+      wait(options) { comet.setTimer('a', { after: '1h', ...options, ['unset']: undefined }) }
+      tell(options) { this.room.broadcast('a', ++this.calls, options); return this.calls }
+      async find(options) { await comet.lookup('a', options) }
+      onTimer() {}
+    }`)
+  const { classes } = network.nodes[0]!
+  await classes.deploy('hall', { code })
+  for (const [method, options, message] of [
+    ['wait', { evry: '1m' }, /setTimer\(\) has no option "evry"; the nearest one is "every"/],
+    ['tell', { too: 'ann' }, /broadcast\(\) has no option "too"; the nearest one is "to"/],
+    ['find', { unreachible: true }, /lookup\(\) has no option "unreachible".*"unreachable"/]
+  ] as const)
+    await assert.rejects(classes.call('hall', 'a', method, [options]), { message })
+  await assert.rejects(classes.call('hall', 'a', 'tell', [{}], { usr: 'ann' } as never), /is "user"$/)
+  await classes.call('hall', 'a', 'wait', [{ every: '1h', on: 'primary' }])
+  assert.equal((await classes.call('hall', 'a', 'tell', [{ to: [], except: [] }])).value, 1)
+})

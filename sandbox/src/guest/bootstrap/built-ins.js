@@ -1,7 +1,7 @@
 // Saves the built-ins before the object's code can replace them, and defines the helpers that all parts of the bootstrap (main.js) use.
 
 export const world = globalThis
-export const { assign, create, defineProperty, freeze, hasOwn, isExtensible } = Object
+export const { assign, create, defineProperty, freeze, hasOwn, isExtensible, keys } = Object
 export const { getOwnPropertyDescriptor, getPrototypeOf, setPrototypeOf } = Object
 export const { apply, defineProperty: tryToDefine, deleteProperty, ownKeys } = Reflect
 export const { isArray } = Array

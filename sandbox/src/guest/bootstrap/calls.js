@@ -7,6 +7,9 @@ import { create, define, Failure, isArray, NativeError, NativePromise } from './
 import { impure, key, pure } from './event.js'
 import { announce } from './host.js'
 import { self } from './object.js'
+import { checkOptions } from './options.js'
+
+const LOOKUP_OPTIONS = { __proto__: null, unreachable: true }
 
 /** Nodes that a call may name. */
 const MAX_NODES = 64
@@ -84,6 +87,7 @@ export const callMethods = {
   },
   lookup(other, options) {
     if (options) {
+      checkOptions('comet.lookup()', options, LOOKUP_OPTIONS)
       // Stored code may pass anything here, even what is no value.
       const payload = options.unreachable === true ? { unreachable: true } : undefined
       return ask('lookup', other === undefined ? key : other, undefined, undefined, payload)

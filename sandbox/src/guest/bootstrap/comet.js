@@ -20,6 +20,7 @@ import { callMethods, reads } from './calls.js'
 import { caller, coordinatesOf, impure, key, pure, replaceCaller } from './event.js'
 import { hash, remaining, time, verify } from './host.js'
 import { nodeID, nodeIP, switchPrivates } from './object.js'
+import { checkOptions } from './options.js'
 import { replyMethods } from './replies.js'
 import { row, rowsWithin } from './rows.js'
 import { httpMethods, messageMethods } from './sends.js'
@@ -86,6 +87,7 @@ const api = {
   remaining,
   [Symbol.for('halley.uncounted')]: uncounted,
   [Symbol.for('halley.room')]: (method, key, value) => row(['room.' + method, '', key, value]),
+  [Symbol.for('halley.checkOptions')]: checkOptions,
   [Symbol.for('halley.replaceCaller')]: replaceCaller,
   [Symbol.for('halley.privates')]: switchPrivates,
   log(...parts) {

@@ -27,6 +27,8 @@ import { declarePrivates, hidden, hidePrivates, PROGRESS, showPrivates } from '.
 const PROTOTYPE = /** @type {PropertyKey} */ (Symbol.for('halley.prototype'))
 /** A compiled class has this key if it asks for the stricter rules (see `strict`). */
 const STRICT = /** @type {PropertyKey} */ (Symbol.for('halley.strict'))
+/** A compiled class has this key if an unknown option fails its calls (options.js). */
+const REFUSES_OPTIONS = /** @type {PropertyKey} */ (Symbol.for('halley.refusesOptions'))
 /** A compiled class lists its private fields under this key (privates.js). */
 const PRIVATES = /** @type {PropertyKey} */ (Symbol.for('halley.privates'))
 
@@ -34,6 +36,7 @@ const PRIVATES = /** @type {PropertyKey} */ (Symbol.for('halley.privates'))
 export let inherited
 /** Whether the host warns when a stored instance loses methods or private fields, and fails the event on an unhandled rejection. */
 export let strict = false
+export let refusesOptions = false
 /** The default export's functions. The state inherits from this object, unless the code is a class. */
 let methods = objectPrototype
 /** The `this` of the handlers. @type {Fields} */
@@ -103,6 +106,7 @@ export const adopt = (namespace) => {
     if (typeof name === 'symbol') {
       if (name === PROTOTYPE) inherited = /** @type {Fields} */ (object[name])
       if (name === STRICT) strict = true
+      if (name === REFUSES_OPTIONS) refusesOptions = true
       if (name === PRIVATES) declarePrivates(/** @type {string[]} */ (object[name]))
       continue
     }

@@ -2,6 +2,9 @@
 import { act, MAX_CHARACTERS, withdraw } from './actions.js'
 import { apply, Failure, inherits, slice, toWellFormed, tryToDefine, world } from './built-ins.js'
 import { impure, onRefusal, pure } from './event.js'
+import { checkOptions } from './options.js'
+
+const OPTIONS = { __proto__: null, after: true, at: true, every: true, on: true }
 
 const NativeDate = Date
 const dates = Date.prototype
@@ -43,6 +46,7 @@ export const timerMethods = {
       throw new Failure(
         "comet.setTimer() needs a time: { after: '10m' }, { at: milliseconds } or { every: '8h' }"
       )
+    checkOptions('comet.setTimer()', options, OPTIONS)
     const { after, at, every, on } = options
     const times = [after, at, every]
     for (let index = 0; index < 3; index++) {

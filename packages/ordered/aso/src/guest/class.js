@@ -173,6 +173,7 @@ export function adapt(Class, name, methods, fields) {
     [Symbol.for('halley.prototype')]: own,
     // The sandbox then warns of instances of other classes that lose their methods or private fields, and an unhandled rejection fails the call.
     [Symbol.for('halley.strict')]: true,
+    [Symbol.for('halley.refusesOptions')]: true,
     // The sandbox hides these fields, and any others whose names begin with `#` (privates.js).
     [Symbol.for('halley.privates')]: fields.privates ?? [],
     ...stateHandlersOf(Class, fields),

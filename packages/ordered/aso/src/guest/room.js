@@ -104,6 +104,8 @@ const roomContext = {
   broadcast(name, value, options = {}) {
     if (typeof name !== 'string')
       throw new TypeError('broadcast() needs the name of the event, which is text')
+    const known = { __proto__: null, to: true, except: true }
+    globalThis.comet[Symbol.for('halley.checkOptions')]?.('broadcast()', options, known)
     // What is meant for one connection must not go to all when that one is gone.
     const to = 'to' in options ? connectionIds(options.to ?? []) : undefined
     try {
