@@ -35,3 +35,20 @@ test('a node that is to store is warned of its other quorum, and so is the serve
   const odd = await startNode(t, { bootstrap: home.addresses() })
   await until(() => [home, odd].every((node) => node.logged('quorum-differs').length === 1))
 })
+
+test('homes with different grace times both warn of it, and still work together', async (t) => {
+  const home = await startNode(t, SINGLE)
+  const joining = { ...SINGLE, bootstrap: home.addresses() }
+  const short = { ...joining, tuning: { graceMs: 3_600_000 } }
+  const visitor = await startNode(t, { ...short, visitor: true })
+  const same = await startNode(t, joining)
+  await same.set('colour', 'blue')
+  assert.deepEqual(
+    [home, visitor, same].flatMap((node) => node.logged('grace-differs')),
+    []
+  )
+  const odd = await startNode(t, short)
+  await until(() => [home, odd].every((node) => node.logged('grace-differs').length > 0))
+  assert.match(JSON.stringify(home.logged('grace-differs')), /3600000 ms, and this node one of 604800000 ms/)
+  await until(() => odd.status().peers >= 2)
+})

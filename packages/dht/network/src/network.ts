@@ -309,7 +309,7 @@ class Libp2pNetwork implements Network {
     const accessEvents: AccessEvents = {
       onMismatch: (clash) => {
         // A start does not wait any longer for nodes that have refused this one.
-        if (clash.clash !== 'quorum') this.#firstJoin?.()
+        if (clash.clash !== 'quorum' && clash.clash !== 'grace') this.#firstJoin?.()
         events.onMismatch?.(clash)
       },
       onExcluded: (...why) => events.onExcluded?.(...why),

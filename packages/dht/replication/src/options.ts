@@ -62,7 +62,7 @@ const DEFAULTS = {
   reclaimEveryMs: 600_000,
   /** Milliseconds in which each stored copy is read once, so that disk corruption is found. */
   checkEveryMs: TUNING_OPTIONS.checkEveryMs.default as number,
-  /** The grace time: the minimum milliseconds for which the tombstone of a deleted or expired object is kept. Use the same value at all nodes, or deleted objects can return. */
+  /** The grace time: the minimum milliseconds for which the tombstone of a deleted or expired object is kept. Use the same value at all nodes, or deleted objects can return. Nodes whose values differ log the warning `grace-differs`. */
   graceMs: 7 * 24 * 3_600_000,
 
   // ── timers of objects (duties/) ──

@@ -63,6 +63,8 @@ export interface ClusterOptions {
   readonly placement: string
   /** N, R and W for objects without their own. */
   readonly quorum?: QuorumSettings
+  /** For how long the node keeps tombstones. */
+  readonly graceMs?: number
   /** Whether strangers may join the overlay. Default: false. */
   readonly isOpen?: boolean
   /** Absent if the node requires a secret. */
@@ -100,6 +102,8 @@ export interface Greeting extends RoleClaim {
   readonly placement: string
   /** Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. */
   readonly abstains?: boolean
+  /** For how long the node keeps tombstones. Nodes of 0.9.0 do not say. */
+  readonly graceMs?: number
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
   /** For a node without a cluster id: the smallest peer id among the nodes that are waiting for one, as far as it knows. */
@@ -111,7 +115,7 @@ export interface Greeting extends RoleClaim {
 }
 
 /** The ways in which two greetings can disagree. */
-export type GreetingMismatch = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
+export type GreetingMismatch = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum' | 'grace'
 
 /** The kind of a cluster mismatch. `version`: the peer is too old to be greeted. */
 export type MismatchKind = GreetingMismatch | 'version'
@@ -211,6 +215,11 @@ export function explainMismatch(
         `the node ${peer} has the quorum ${showQuorum(other.quorum)}, and this node ${showQuorum(own.quorum)}`,
         'Start all nodes of a cluster with the same --n, --r, --w and --strict. Until then, the nodes with the rarer quorum leave requests to the others. In an open network, a newcomer with another quorum also stores nothing'
       )
+    case 'grace':
+      return explained(
+        `the node ${peer} has a grace time of ${other.graceMs} ms, and this node one of ${own.graceMs} ms`,
+        'Give all nodes the same graceMs. Until then, a node that is away for longer than the shortest one can bring deleted objects back'
+      )
   }
 }
 
@@ -248,7 +257,7 @@ const FLAGS = ['isReclaimable', 'reclaims', 'isEmpty', 'isExposed', 'isLate', 'i
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, agreed, abstains, secret, role } = parsed
+  const { former, quorum, agreed, abstains, secret, role, graceMs } = parsed
   if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
   const greeting: Mutable<Greeting> = {
@@ -262,6 +271,7 @@ export function readGreeting(text: string): Greeting {
   if (isQuorum(quorum)) greeting.quorum = quorum
   if (isQuorum(agreed)) greeting.agreed = agreed
   if (typeof abstains === 'boolean') greeting.abstains = abstains
+  if (typeof graceMs === 'number') greeting.graceMs = graceMs
   if (secret === 'optional' || secret === 'required') greeting.secret = secret
   if (role === 'visitor' || role === 'newcomer') greeting.role = role
   return greeting

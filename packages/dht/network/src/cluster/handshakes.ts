@@ -184,7 +184,7 @@ export class Handshakes {
     // A joining node cannot wait until the peer is enrolled: without an id, it would admit nodes of two different clusters.
     if (comparison.adoptsId && !isSameCluster(own, other)) clusterId.adopt(peer, other)
     else if (peer.isEnrolled) clusterId.agreeWith(peer, other, () => ownGreeting.composeFor(peer))
-    this.#compareQuorums(peer, own, other)
+    this.#compareSettings(peer, own, other)
   }
 
   #greet({ peer, exchange }: Handshake, found?: Greeting): SentGreeting {
@@ -233,14 +233,17 @@ export class Handshakes {
     if (peer.seesVisitor !== role.isVisitor) this.repeat((one) => one === peer)
   }
 
-  #compareQuorums(peer: PeerState, own: Greeting, other: Greeting): void {
+  /** Reports the differences that are no reason to refuse, so that a setting can change node by node. */
+  #compareSettings(peer: PeerState, own: Greeting, other: Greeting): void {
     const { exclusion, mismatches, role } = this.#parts
     // A new peer has no vote until it is enrolled.
     if (peer.isEnrolled) exclusion.check()
-    if (own.quorum?.join() === other.quorum?.join()) return
     // The requests of a visiting node use the homes' quorum, so its own may differ. A node on probation still reports the difference itself.
     if (!role.mayStore || other.role === 'visitor') return
-    mismatches.report(peer.id, 'quorum', explainMismatch('quorum', own, other, peer.description))
+    const report = (clash: GreetingMismatch) =>
+      mismatches.report(peer.id, clash, explainMismatch(clash, own, other, peer.description))
+    if (own.quorum?.join() !== other.quorum?.join()) report('quorum')
+    if (other.graceMs !== undefined && own.graceMs !== other.graceMs) report('grace')
   }
 
   // ── refusals ──

@@ -32,7 +32,7 @@ export class OwnGreeting {
 
   /** @param found the peer's greeting, if this node used to meet its own cluster at the peer's address */
   composeFor(peer: PeerState, found?: Greeting): Greeting {
-    const { name, placement, quorum, isEmpty } = this.#parts.options
+    const { name, placement, quorum, graceMs, isEmpty } = this.#parts.options
     const { stored, isFounder, candidate } = this.#clusterId
     const { id, former, maker } = stored
     const { agreed, abstains = false } = this.#parts.vote ?? {}
@@ -44,7 +44,7 @@ export class OwnGreeting {
       ...(isEmpty() && { isEmpty: true }),
       ...(this.#isExposed && { isExposed: true }),
       ...(found && { reclaims: true }),
-      ...defined({ name }),
+      ...defined({ name, graceMs }),
       placement,
       ...(quorum && { quorum, abstains }),
       ...defined({ agreed, founder: candidate, maker, secret: this.secret }),

@@ -110,6 +110,7 @@ export async function clusterOptions(init: ClusterInit) {
     whyOutdated,
     placement: settings.placement === 'ring' ? `ring ${settings.partitions}` : settings.placement,
     quorum: quorumSettingsOf(settings),
+    graceMs: settings.graceMs,
     ...clusterSettings(options)
   } as const
 }
