@@ -1,5 +1,6 @@
 // What `halley keys` prints of the pages of a node.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import type { KeysPage } from 'halley'
@@ -47,11 +48,20 @@ test('keys sends the prefix as it was typed, and prints no control characters', 
   const run = await served(t, ['100% & a+b=\u202e1', '100% & a b=2', 'é?#/..'])
   assert.match(
     (await run('100% & a+b')).out,
-    / {2}100% & a\+b=\\u202e1\n.* 1 object whose keys begin with "100% & a\+b"$/
+    / {2}\$'100% & a\+b=\\342\\200\\2561'\n.* 1 object whose keys begin with "100% & a\+b"$/
   )
   assert.match((await run('é?#/..')).out, / {2}é\?#\/\.\.\n/)
   assert.equal((await run('none')).out, 'this node has no copies of objects whose keys begin with "none"')
   assert.equal((await run('none', '--json')).out, '')
+})
+
+test('a shell turns a key with hidden characters back into that key', async (t) => {
+  const keys = ["it's\u200b7", 'a\\n $HOME\u009b', 'é\u{e0041}']
+  const lines = (await (await served(t, keys))()).out.split('\n').slice(1, -1)
+  const words = lines.map((line) => line.split('abcdef01  ')[1]).join(' ')
+  assert.doesNotMatch(words, /\p{C}/u)
+  const pasted = execFileSync('bash', ['-c', `printf '%s\\n' ${words}`], { encoding: 'utf8' })
+  assert.deepEqual(pasted.trimEnd().split('\n'), keys)
 })
 
 test('keys names damaged copies on standard error', async (t) => {

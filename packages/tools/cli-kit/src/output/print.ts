@@ -73,7 +73,22 @@ export function plural(count: number, one: string, more = `${one}s`): string {
 
 /** The text as one word of a POSIX shell, in quotes if it needs them. */
 export function quoted(text: string): string {
+  if (printableLine(text) !== text) return escapedWord(text)
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+}
+
+/** A key that can be pasted into a command. Only one with hidden characters gets quotes. */
+export function showKey(key: string): string {
+  return printableLine(key) === key ? key : escapedWord(key)
+}
+
+/** `$'a\342\200\213'`, as `ls` prints it. Unlike `\u200b`, bytes need no locale and no recent shell. */
+function escapedWord(text: string): string {
+  const octal = (byte: number): string => `\\${byte.toString(8).padStart(3, '0')}`
+  const escaped = text
+    .replace(/['\\]/g, '\\$&')
+    .replace(new RegExp(HIDDEN, 'gv'), (hidden) => Array.from(Buffer.from(hidden), octal).join(''))
+  return `$'${escaped}'`
 }
 
 /** Characters that command a terminal, turn the direction of writing, or are invisible. */

@@ -16,6 +16,7 @@ import {
   quoted,
   Retries,
   resumable,
+  showKey,
   type Terminal,
   withQuery
 } from '@halley/cli-kit'
@@ -57,7 +58,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
       if (!json) terminal.out(summary(listed, isComplete, prefix, ordered))
       if (unread.length > 0)
         terminal.err(
-          `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
+          `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(showKey).join(', ')}`
         )
     })
 }
@@ -76,7 +77,7 @@ async function* withResumeHint(pages: AsyncIterable<KeysPage>): AsyncGenerator<K
 }
 
 function show({ key, stateBytes, codeHash = '' }: ListedKey): string {
-  return row(grouped(stateBytes), codeHash.slice(0, HASH_DIGITS), printableLine(key))
+  return row(grouped(stateBytes), codeHash.slice(0, HASH_DIGITS), showKey(key))
 }
 
 const HASH_DIGITS = 8
