@@ -1,6 +1,6 @@
 // Large inputs, valid or not, do not end a node or a command that has a heap of 200 MB.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { on, once } from 'node:events'
 import { statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -79,6 +79,50 @@ test('a node answers 240 gets of a megabyte that arrive together', async (t) => 
   for (let id = 0; id < 240; id++) socket.send(JSON.stringify({ id, method: 'GET', path: '/v1/objects/k' }))
   await promise
   assert.equal(answers, 240)
+  await node.stop()
+})
+
+test('a node counts index entries, and holds presences, with thousands of parts each', async (t) => {
+  const folder = temporaryFolder(t)
+  const { node, http, importing } = await start(t, folder)
+  const indexed = "static indexes = indexes({ all: { key: ['tags'], with: ['parts'] } })"
+  writeFileSync(
+    join(folder, 'hall.js'),
+    `import { indexes, Room } from 'halley-dht/object'
+    export default class Hall extends Room { tags = []; parts = []; ${indexed}; size() { return 0 } }`
+  )
+  await halley(t, folder, 'deploy', 'hall.js', '--no-save', '--node', http).succeeds()
+  // Each of these values takes 4 KB encoded, and 800 KB on the heap.
+  const parts = listOf('{"$bytes":""}', 4_000)
+  const value = `{"tags":[${[...Array(50).keys()]}],"parts":${parts}}`
+  for (let id = 0; id < 8; id++)
+    assert.equal(await importing(`{"key":"hall/${id}","ordered":true,"value":${value}}`), 200)
+  const count = ['index', 'hall', 'all', '--count', '--filter', '{"tags":{"gte":0}}', '--node', http]
+  assert.match((await halley(t, folder, ...count).result()).out, /^400\b/)
+
+  const socket = new WebSocket(`${http.replace('http', 'ws')}/v1/socket`)
+  t.after(() => socket.close())
+  const messages = on(socket, 'message', { close: ['close'] })
+  await once(socket, 'open')
+  const enter = (id: number, body: string) =>
+    socket.send(`{"id":${id},"method":"POST","path":"/v1/rooms/hall/r${id}","body":${body}}`)
+  const until = async (isLast: (data: string) => boolean) => {
+    for (;;) if (isLast((await messages.next()).value![0].data)) return
+  }
+  for (let id = 0; id < 300; id++) enter(id, '{}')
+  const present = new Set<number>()
+  await until((data) => {
+    const { id } = JSON.parse(data)
+    if (data.includes('"joined"')) socket.send(`{"to":${id},"body":{"presence":${parts}}}`)
+    return data.includes(parts) && present.add(id).size === 300
+  })
+  // What a join has brought stays parsed, and so counts against the address's share of the heap.
+  let id = 300
+  enter(id, `{"presence":${parts}}`)
+  await until((data) => {
+    if (data.includes('"joined"')) enter(++id, `{"presence":${parts}}`)
+    return data.includes('"BUSY"')
+  })
   await node.stop()
 })
 

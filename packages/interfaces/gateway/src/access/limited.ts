@@ -16,14 +16,16 @@ export function limited(route: Route, parsed: ParsedValues, visits: Visits): Rou
   return { ...route, answer }
 }
 
-/** Runs the route. @param ended is called at least once when the request is answered, or its watch has ended */
+/** Runs the route. @param ended is called at least once when the request is answered, or its watch or its stay in a room has ended */
 async function answerThen(route: Route, call: Call, ended: () => void): Promise<Answer> {
   let answer: Answer | undefined
   try {
     answer = await route.answer(call)
   } finally {
-    if (answer?.changes === undefined) ended()
+    if ((answer?.changes ?? answer?.rest) === undefined) ended()
   }
+  // A connection to a room keeps the arguments of its join.
+  answer.rest?.then(ended, ended)
   if (answer.changes === undefined) return answer
   // The `finally` in `statesThen` may never run if the client is gone, because nobody then asks for the next state.
   call.signal().addEventListener('abort', ended)

@@ -274,8 +274,16 @@ function textOf(update: RoomUpdate, takesTypes: boolean): string {
   const texts = takesTypes ? TEXTS.typed : TEXTS.plain
   let text = texts.get(update)
   if (text === undefined) {
-    text = JSON.stringify((takesTypes ? toJson : toPlainJson)(update as Value))
+    text = JSON.stringify(jsonOf(update, takesTypes ? toJson : toPlainJson))
     texts.set(update, text)
   }
   return text
+}
+
+/** Peers are converted one at a time, while they are written. Decoded, all could exhaust the heap. */
+function jsonOf(update: RoomUpdate, convert: (value: Value) => unknown): unknown {
+  const deferred = (peer: unknown) => ({ toJSON: () => convert(peer as Value) })
+  if (update.type === 'joined') return { ...update, peers: update.peers.map(deferred) }
+  if (update.type === 'peers') return { ...update, changed: update.changed.map(deferred) }
+  return convert(update as Value)
 }

@@ -74,16 +74,16 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
     firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
     bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
   })
-  const { definition, positions, matches, end, unindexed, correction } = scan
+  const { definition, positions, matches, items, end, unindexed, correction } = scan
   const pageOf = (covered: number): IndexPage => ({
-    items: matches.filter(({ at }) => at < covered).map(({ item }) => item),
+    items: items.filter((_, at) => (matches[at] as number) < covered),
     ...remarksOn(unindexed, correction)
   })
   if (end === 'entries') return { ...pageOf(positions.length), ...(until && { next: until }) }
 
   // A live page that has outgrown its borders is halved, so that both parts have room to grow.
   const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
-  const last = end === 'room' ? (matches[kept(matches.length) - 1] as Match).at : kept(positions.length) - 1
+  const last = end === 'room' ? (matches[kept(matches.length) - 1] as number) : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
   // A plain cursor shows its position. So it is sealed (encrypted) if the entry there may be one that a filter or an upgrade hides.
   const next =
@@ -148,17 +148,14 @@ interface Plan {
   bordersIn(definition: IndexDefinition): Borders
 }
 
-interface Match {
-  readonly item: IndexItem
-  /** The index of its entry in `Scan.positions`. */
-  readonly at: number
-}
-
 interface Scan {
   readonly definition: IndexDefinition
   /** The positions of the entries that were scanned, in turn. */
   readonly positions: readonly string[]
-  readonly matches: readonly Match[]
+  /** The indices in `positions` of the entries that match. */
+  readonly matches: readonly number[]
+  /** The matches that fit on a page. Decoded, all those of a count could exhaust the heap. */
+  readonly items: readonly IndexItem[]
   /** What has run out: the entries, the room for matches, or the limit of a scan. */
   readonly end: 'entries' | 'room' | 'limit'
   readonly unindexed: number
@@ -171,7 +168,8 @@ interface Scan {
 async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Promise<Scan> {
   const { reverse = false, filter } = query
   const positions: string[] = []
-  const matches: Match[] = []
+  const matches: number[] = []
+  const items: IndexItem[] = []
   let [scannedBytes, matchedBytes, mistyped] = [0, 0, 0]
   const isFull = (): boolean => matches.length >= plan.room.items || matchedBytes >= plan.room.bytes
 
@@ -240,7 +238,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
       const item = matchOf(entry)
       if (item !== undefined) {
         if (isFull()) return false
-        matches.push({ item, at: positions.length })
+        matches.push(positions.length)
+        if (matchedBytes < PAGE_BYTES) items.push(item)
         matchedBytes += bytes
       }
     }
@@ -255,7 +254,16 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     const ended = (end: Scan['end']): Scan => {
       const all = unindexed + unfit.size + (versions ? 0 : mistyped)
       const { correction = provisional } = found
-      return { definition, positions, matches, end, unindexed: all, hasRefuted: refuted.size > 0, correction }
+      return {
+        definition,
+        positions,
+        matches,
+        items,
+        end,
+        unindexed: all,
+        hasRefuted: refuted.size > 0,
+        correction
+      }
     }
     if (!checked(() => entries.every(take))) return ended('room')
     if (!hasMore) return ended('entries')

@@ -1,4 +1,4 @@
-// The peers of one room (its visible connections, with their presence), as a gateway has heard of them. Each value is decoded once, for all clients.
+// The peers of one room (its visible connections, with their presence), as a gateway has heard of them. All its clients share them.
 import type { Peer, RoomUpdate } from '@halley/aso/room'
 import { ROOM_LIMITS } from '@halley/class-model'
 import {
@@ -44,13 +44,13 @@ export class Peers {
         if (this.#peers.delete(id)) gone.push(id)
         continue
       }
-      const presence = readPresence(bytes)
       if (known !== undefined) {
-        this.#peers.set(id, { ...known, presence })
-        changed.push({ id, presence })
+        const change = withValues({ id }, { presence: bytes })
+        this.#peers.set(id, merged(known, change))
+        changed.push(change)
       } else if (identity !== undefined && this.#peers.size < 2 * ROOM_LIMITS.connections) {
         const { user, info } = identity
-        const peer = { id, ...defined({ user, info: info && readPresence(info) }), presence }
+        const peer = withValues({ id, ...defined({ user }) }, { info, presence: bytes })
         this.#peers.set(id, peer)
         changed.push(peer)
       }
@@ -66,8 +66,34 @@ export class Peers {
   }
 }
 
+/** A longer value stays encoded, because each of its bytes can take 200 on the heap. */
+const DECODED_BYTES = 128
+
+/** Adds the values that are present. A long one is decoded whenever it is read. */
+export function withValues<Holder extends object, Name extends 'info' | 'presence'>(
+  holder: Holder,
+  values: Readonly<Record<Name, EncodedValue | undefined>>
+): Holder & Record<Name, Value> {
+  for (const [name, bytes] of Object.entries<EncodedValue | undefined>(values)) {
+    if (bytes === undefined) continue
+    if (bytes.length <= DECODED_BYTES) Reflect.set(holder, name, readPresence(bytes))
+    else {
+      // The bytes may be a view of a whole message.
+      const own = new Uint8Array(bytes)
+      Object.defineProperty(holder, name, { enumerable: true, get: () => readPresence(own) })
+    }
+  }
+  return holder as Holder & Record<Name, Value>
+}
+
+/** Like a spread of both, but it decodes nothing. */
+function merged(known: Peer, change: Peer): Peer {
+  const { defineProperties, getOwnPropertyDescriptors: propertiesOf } = Object
+  return defineProperties({} as Peer, { ...propertiesOf(known), ...propertiesOf(change) })
+}
+
 /** A presence, or what `onJoin` has returned. */
-export function readPresence(bytes: EncodedValue): Value {
+function readPresence(bytes: EncodedValue): Value {
   return readValue(bytes, ROOM_LIMITS.presenceBytes)
 }
 

@@ -27,7 +27,7 @@ import type { ConnectionsPage, NodeRoomOptions, RoomCommands } from './api.ts'
 import { Connection, sizeOfCall } from './connection.ts'
 import { roomOf } from './handle.ts'
 import type { RoomParts } from './parts.ts'
-import { readPresence } from './peers.ts'
+import { withValues } from './peers.ts'
 import { Subscription, WRONG_ANSWER } from './subscription.ts'
 
 /** Connections of one node, with those that are joining. */
@@ -123,10 +123,9 @@ export class NodeRooms implements RoomCommands {
     const result = await this.#parts.ask(group, { kind: 'connections', key })
     if ('code' in result) throw errorOf(result)
     if (result.kind !== 'connections') throw errorOf(WRONG_ANSWER)
-    const connections = result.connections.map(({ id, gateway, joinedAt, user, address, info, presence }) => {
-      const values = { info: info && readPresence(info), presence: presence && readPresence(presence) }
-      return { id, gateway, joinedAt, ...defined({ user, address, ...values }) }
-    })
+    const connections = result.connections.map(({ id, gateway, joinedAt, user, address, info, presence }) =>
+      withValues({ id, gateway, joinedAt, ...defined({ user, address }) }, { info, presence })
+    )
     return { count: result.size, connections }
   }
 
