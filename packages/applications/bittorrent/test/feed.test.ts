@@ -1,6 +1,7 @@
 // The feed of a private tracker: what it counts, and that a reader gets each entry once through crashes and lost answers.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { deflateRawSync } from 'node:zlib'
 import { createTestNetwork } from '@halley/testing'
 import * as fc from 'fast-check'
 import { HalleyError } from 'halley'
@@ -118,6 +119,13 @@ test('a backlog is published in batches, and a reader is told if its position is
   assert.deepEqual([entries.length % 500, next, a.feed.hasUnpublished], [1, 5_001, false])
   assert.deepEqual((await a.feed.read(next - entries.length, 10_000)).entries, entries)
   assert.deepEqual(await a.feed.read(next, 5), { entries: [], next })
+})
+
+test('a row that inflates to more than a batch is refused', async (t) => {
+  const { network } = await start(t)
+  const rows = [{ key: `batch/${'1'.padStart(16, '0')}`, value: deflateRawSync(Buffer.alloc(1_000_000)) }]
+  network.ordered = { ...network.ordered!, rows: async () => ({ rows }) as never }
+  await assert.rejects(network.gateway('a').feed.read(0, 5), { code: 'ERR_BUFFER_TOO_LARGE' })
 })
 
 test('seeding time and completions count once for a user and torrent', async (t) => {

@@ -44,8 +44,8 @@ export function readWholeSync(path: string, maxBytes = FILE_BYTES): Buffer {
 }
 
 /** All bytes of a source. @throws what `tooLarge` returns, as soon as there are more than `maxBytes` */
-export async function readAtMost(source: AsyncIterable<Buffer>, maxBytes: number, tooLarge: () => Error) {
-  const parts: Buffer[] = []
+export async function readAtMost(source: AsyncIterable<Uint8Array>, maxBytes: number, tooLarge: () => Error) {
+  const parts: Uint8Array[] = []
   let size = 0
   for await (const part of source) {
     size += part.length

@@ -121,6 +121,18 @@ test('HTTP that comes in', async (t) => {
     assert.equal((await ask('GET', 'echo/a/../b')).status, 400)
   })
 
+  await t.test('the library stops reading a body at the limit', async () => {
+    let chunks = 0
+    const body = ReadableStream.from(
+      Array(100)
+        .values()
+        .map(() => new Uint8Array(++chunks && BODY_BYTES / 4))
+    )
+    const large = new Request('http://127.0.0.1/', { method: 'PUT', body, duplex: 'half' })
+    await assert.rejects(node.classes.fetch('echo', 'a', large), { code: 'VALUE_TOO_LARGE' })
+    assert.ok(chunks < 10)
+  })
+
   await t.test('the response cannot act for the origin', async () => {
     const { headers } = await ask('GET', 'echo/a')
     assert.match(headers['content-security-policy'], /^sandbox (?!.*same-origin).*, img-src 'none'$/)

@@ -138,7 +138,7 @@ export class Feed {
     for (let after: string | undefined; ;) {
       const page = await this.#store.rows(KEY, { ...range, ...(after && { after }) }).catch(unlessAbsent)
       for (const { key, value } of page?.rows ?? []) {
-        const bytes = inflateRawSync(value as Uint8Array)
+        const bytes = inflateRawSync(value as Uint8Array, { maxOutputLength: BATCH_ENTRIES * ENTRY_BYTES })
         let position = Number(key.slice(BATCH_PREFIX.length)) - bytes.length / ENTRY_BYTES
         for (let at = 0; at < bytes.length; at += ENTRY_BYTES) yield entryAt(bytes, at - ENTRY.at, ++position)
       }

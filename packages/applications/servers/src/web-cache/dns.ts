@@ -31,6 +31,9 @@ const RCODES = { ok: 0, malformed: 1, noSuchName: 3, notImplemented: 4, refused:
 const OPCODE_BITS = 0x7800
 const DATAGRAM_BYTES = { plain: 512, edns: 1_232 }
 
+/** A real query is far shorter. Decoding 64 KiB of names that point at each other takes 100 ms. */
+const QUERY_BYTES = DATAGRAM_BYTES.edns
+
 const CONNECTIONS = 1_000
 const IDLE_MS = 10_000
 
@@ -75,8 +78,9 @@ function serveConnection(connection: Socket, zones: Zones): void {
   })
 }
 
-/** @returns undefined if the packet is not a query */
+/** @returns undefined if the packet is not a query, or is too long */
 export function answerOf(bytes: Buffer, zones: Zones, transport: 'udp' | 'tcp' = 'udp'): Buffer | undefined {
+  if (bytes.length > QUERY_BYTES) return undefined
   try {
     const query = decode(bytes)
     return query.type === 'query' ? respond(query, zones, transport) : undefined

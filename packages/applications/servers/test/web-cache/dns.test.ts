@@ -91,3 +91,9 @@ test('by TCP several queries share a connection, however their bytes are cut', a
     assert.deepEqual([answer.id, answer.answers?.length], [id + 1, 2])
   }
 })
+
+test('a query of more than 1,232 bytes is not decoded', () => {
+  const padded = (length: number) => Buffer.concat([question('www.example', 'A')], length)
+  assert.notEqual(answerOf(padded(1_232), ZONES), undefined)
+  assert.equal(answerOf(padded(1_233), ZONES, 'tcp'), undefined)
+})

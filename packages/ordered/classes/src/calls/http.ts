@@ -2,6 +2,7 @@
 //
 // The gateway serves the response from the origin of the console and of the API. So the headers are filtered here, in both directions.
 
+import { readAtMost } from '@halley/clock/files'
 import { HalleyError } from '@halley/local-client'
 import { BODY_BYTES, HTTP_METHOD, isHeaderList, isPlainObject, type Value } from '@halley/model'
 import type { Classes } from '../classes/api.ts'
@@ -24,11 +25,14 @@ const DROPPED = new RegExp(
 /** This Content-Security-Policy gives a page an origin of its own, so that it can read neither the console's storage nor its token. */
 const SANDBOX = 'sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads'
 
+function tooLarge(): HalleyError {
+  return new HalleyError('VALUE_TOO_LARGE', 'the body or the headers of the request are too large')
+}
+
 export function httpCalls(catalog: Catalog, call: Classes['call']): Classes['fetch'] {
   return async (name, id, request, options) => {
     const { url, method } = request
     const headers = [...request.headers].filter(([header]) => !WITHHELD.test(header))
-    const body = new Uint8Array(await request.arrayBuffer())
     const record = await catalog.find(name)
     // Anybody may ask, so the answer does not tell which other classes exist.
     if (!takesCalls(record) || !record.methods.some((one) => one.name === HTTP_METHOD))
@@ -36,8 +40,8 @@ export function httpCalls(catalog: Catalog, call: Classes['call']): Classes['fet
         'CLASS_UNKNOWN',
         'no class of this name answers HTTP; it needs static http = http()'
       )
-    if (body.length > BODY_BYTES || !isHeaderList(headers))
-      throw new HalleyError('VALUE_TOO_LARGE', 'the body or the headers of the request are too large')
+    if (!isHeaderList(headers)) throw tooLarge()
+    const body = new Uint8Array(request.body ? await readAtMost(request.body, BODY_BYTES, tooLarge) : [])
     const given = { url, method, headers, ...(body.length > 0 && { body }) }
     return responseOf((await call(name, id, HTTP_METHOD, [given], options)).value)
   }
