@@ -2,6 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createClient } from '@halley/client'
+import { createSandbox } from '../../../../sandbox/src/index.ts'
+import { ownedKeys } from '../../../interfaces/client/src/owned/owned-keys.ts'
+import { steps } from '../../../interfaces/client/src/steps/caller.ts'
+import { serveSteps } from '../../../interfaces/client/src/steps/server.ts'
+import { HalleyProvider } from '../../../interfaces/client/src/yjs/provider.ts'
+import { readObject } from '../../../ordered/aso/src/source.ts'
 import { createTestNetwork } from '../src/index.ts'
 
 test('a test network refuses a wrong option', async () => {
@@ -67,6 +73,10 @@ test('the methods for classes and for operators refuse an option that they lack'
     [() => classes.deploy('a', { code: '', dryrun: true } as never), 'dryRun'],
     [() => classes.remove('a', { forse: true } as never), 'force'],
     [() => classes.rollback('a', 1, { owner: 'key' } as never), 'ownerKey'],
+    [() => classes.tryUpgrade('a', { code: '', limt: 1 } as never), 'limit'],
+    [() => classes.pause('a', { ownerkey: 'key' } as never), 'ownerKey'],
+    [() => classes.resume('a', { ownerkey: 'key' } as never), 'ownerKey'],
+    [() => classes.hold('a', 1, { renewal: true } as never), 'isRenewal'],
     [() => classes.instances('a', { outdate: true } as never), 'outdated'],
     [() => classes.join('a', 'b', { visitor: true } as never, () => {}), 'isVisitor'],
     [() => node.owned.read('a/b', { everyhome: true } as never), 'everyHome'],
@@ -77,10 +87,34 @@ test('the methods for classes and for operators refuse an option that they lack'
     [() => node.inspect('a', { ownerkey: 'key' } as never), 'ownerKey'],
     [() => node.room('a', 'b', { usr: 'ann' } as never), 'user'],
     [() => ordered.cancel('a', { ids: 'one' } as never), 'id'],
+    [() => ordered.recover({ dryrun: true } as never), 'dryRun'],
+    [() => ordered.rows('a', { revers: true } as never), 'reverse'],
+    [() => ordered.export(undefined, { class: [] } as never), 'classes'],
+    [() => ordered.exportOne('a', { rows: false } as never), 'withRows'],
+    [() => ordered.importSends([], { dryrun: true } as never), 'dryRun'],
+    [() => ordered.cut({ lease: 1 } as never), 'leaseMs'],
+    [() => node.readiness({ orderd: true } as never), 'ordered'],
+    [() => ordered.failed.list({ nxt: '1' } as never), 'next'],
+    [() => ordered.failed.resend({ all: true, forse: true } as never), 'force'],
     [() => ordered.failed.discard({ all: true, too: 'mail' } as never), 'to']
   ] as const)
     await assert.rejects(Promise.try<unknown, []>(request), {
       code: 'REQUEST_INVALID',
       message: RegExp(`is "${nearest}"$`)
+    })
+})
+
+test('the other entry points refuse an option that they lack', async () => {
+  const [absent, options] = [undefined as never, { wrong: 1 } as never]
+  for (const [owner, make] of Object.entries({
+    readObject: () => readObject('absent.js', options),
+    createSandbox: () => createSandbox(options).then((sandbox) => sandbox.close()),
+    ownedKeys: () => ownedKeys(absent, options),
+    steps: () => steps('http://127.0.0.1:0', options),
+    serveSteps: () => serveSteps({}, options),
+    HalleyProvider: () => new HalleyProvider(absent, 'a', 'b', absent, options)
+  }))
+    await assert.rejects(Promise.try<unknown, []>(make), {
+      message: RegExp(`^${owner}\\S* has no option "?wrong`)
     })
 })
