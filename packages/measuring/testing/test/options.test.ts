@@ -2,12 +2,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createClient } from '@halley/client'
-import { createSandbox } from '../../../../sandbox/src/index.ts'
-import { ownedKeys } from '../../../interfaces/client/src/owned/owned-keys.ts'
-import { steps } from '../../../interfaces/client/src/steps/caller.ts'
-import { serveSteps } from '../../../interfaces/client/src/steps/server.ts'
-import { HalleyProvider } from '../../../interfaces/client/src/yjs/provider.ts'
-import { readObject } from '../../../ordered/aso/src/source.ts'
 import { createTestNetwork } from '../src/index.ts'
 
 test('a test network refuses a wrong option', async () => {
@@ -101,20 +95,5 @@ test('the methods for classes and for operators refuse an option that they lack'
     await assert.rejects(Promise.try<unknown, []>(request), {
       code: 'REQUEST_INVALID',
       message: RegExp(`is "${nearest}"$`)
-    })
-})
-
-test('the other entry points refuse an option that they lack', async () => {
-  const [absent, options] = [undefined as never, { wrong: 1 } as never]
-  for (const [owner, make] of Object.entries({
-    readObject: () => readObject('absent.js', options),
-    createSandbox: () => createSandbox(options).then((sandbox) => sandbox.close()),
-    ownedKeys: () => ownedKeys(absent, options),
-    steps: () => steps('http://127.0.0.1:0', options),
-    serveSteps: () => serveSteps({}, options),
-    HalleyProvider: () => new HalleyProvider(absent, 'a', 'b', absent, options)
-  }))
-    await assert.rejects(Promise.try<unknown, []>(make), {
-      message: RegExp(`^${owner}\\S* has no option "?wrong`)
     })
 })

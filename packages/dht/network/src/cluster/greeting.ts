@@ -102,7 +102,7 @@ export interface Greeting extends RoleClaim {
   readonly placement: string
   /** Whether the node abstains from the vote on the quorum, so that its `quorum` does not count. */
   readonly abstains?: boolean
-  /** For how long the node keeps tombstones. Nodes of 0.9.0 do not say. */
+  /** For how long the node keeps tombstones. An older node does not say. */
   readonly graceMs?: number
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
